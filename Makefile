@@ -9,6 +9,13 @@ TOOL  := $(GO) tool -modfile=$(CURDIR)/hack/tools/go.mod
 NESTED := $(filter-out hack/tools hack/envtest,$(patsubst %/go.mod,%,$(wildcard */*/go.mod)))
 # A go.work on this machine would select other versions than users of the library get.
 export GOWORK := off
+# A test that finds no redis-server fails, and is not skipped.
+export REDISTEST_REQUIRED := 1
+# By default the race detector delays the exit of each process by a second.
+export GORACE ?= atexit_sleep_ms=0
+
+TAGS := long,envtest,kind,chaos,servers
+RACE := -race -vet=off -shuffle=on -timeout 9m -p 2
 
 TESTFLAGS ?=
 SEEDS     ?= 1000
@@ -26,15 +33,17 @@ LONG      := 5h
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-20s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-# vet has -race so that the tests can reuse what it has compiled.
 .PHONY: test
-test: redis-server c-compiler prometheus sqlite3 interpreters ## vet, and all tests with the race detector, including those with real redis-server processes
-	$(GO) vet -race ./...
-	REDISTEST_REQUIRED=1 $(GO) test -race -shuffle=on -timeout 9m -p 2 $(TESTFLAGS) ./...
-	@set -e; for module in $(filter-out hack/%,$(NESTED)); do \
-		$(GO) -C $$module vet -race ./...; \
-		REDISTEST_REQUIRED=1 $(GO) -C $$module test -race -shuffle=on -timeout 9m -p 2 $(TESTFLAGS) ./...; \
-	done
+test: redis-server c-compiler ## the quick tests of every package, with the race detector and real redis-server processes
+	$(GO) test $(RACE) $(TESTFLAGS) ./...
+	@set -e; for module in $(filter integrations/% examples/%,$(NESTED)); do $(GO) -C $$module test $(RACE) $(TESTFLAGS) ./...; done
+
+.PHONY: test-long
+test-long: redis-server c-compiler prometheus sqlite3 interpreters ## the tests with the build tag long, which need other programs or much time
+	@GO="$(GO)" hack/test-long.sh $(RACE) $(TESTFLAGS)
+
+.PHONY: test-all
+test-all: test test-long ## both
 
 .PHONY: redis-server
 redis-server: ## install redis-server if it is missing: on Debian as root; elsewhere say how
@@ -64,18 +73,18 @@ c-compiler: ## the same for a C compiler, which the race detector needs, except 
 
 .PHONY: cover
 cover: redis-server prometheus sqlite3 interpreters ## statement coverage of all tests together; leaves cover.out
-	REDISTEST_REQUIRED=1 $(GO) test -timeout 9m -p 2 -coverpkg=./... -coverprofile=cover.out ./...
+	$(GO) test -tags long -timeout 9m -p 2 -coverpkg=./... -coverprofile=cover.out ./...
 	@$(GO) tool cover -func=cover.out | tail -n 1
 	@echo "line by line: go tool cover -html=cover.out"
 
 .PHONY: lint
-lint: ## gofmt, staticcheck, go.mod, and the rules on imports
+lint: ## gofmt, vet, staticcheck, go.mod, and the rules on imports
 	@files=$$(gofmt -l .) || exit 1; \
 		if [ -n "$$files" ]; then echo "not formatted (run: make fmt): $$files"; exit 1; fi
 	@GO="$(GO)" hack/check-imports.sh
 	@set -e; for module in . $(NESTED); do \
 		echo "checking $$module"; \
-		(cd $$module && $(GO) mod tidy -diff && $(TOOL) staticcheck -tags envtest,kind,chaos,servers ./...); \
+		(cd $$module && $(GO) mod tidy -diff && $(GO) vet -tags $(TAGS) ./... && $(TOOL) staticcheck -tags $(TAGS) ./...); \
 	done
 
 .PHONY: fmt
@@ -96,7 +105,7 @@ mutants: redis-server ## break the library in one place at a time, and check tha
 
 .PHONY: chaos
 chaos: redis-server c-compiler ## kill, freeze, throttle and disconnect real processes, with clocks that jump, also on Cluster and Sentinel (PLANS=8, or SEED=n); Linux
-	REDISTEST_REQUIRED=1 $(GO) test -tags chaos -race ./test/chaos -count=1 -timeout $(LONG) $(if $(SEED),-seed $(SEED) -v,-seeds $(PLANS)) $(TESTFLAGS)
+	$(GO) test -tags chaos -race ./test/chaos -count=1 -timeout $(LONG) $(if $(SEED),-seed $(SEED) -v,-seeds $(PLANS)) $(TESTFLAGS)
 
 .PHONY: test-servers
 test-servers: redis-server c-compiler ## leases and elections on Redis 8 and Valkey 8; over TLS, on Cluster and Sentinel while they fail over, with unusual clients
@@ -104,7 +113,7 @@ test-servers: redis-server c-compiler ## leases and elections on Redis 8 and Val
 
 .PHONY: test-ui
 test-ui: redis-server chromium ## the page of redlock ui in a real browser
-	REDISTEST_REQUIRED=1 $(GO) -C hack/ui test -count=1 $(TESTFLAGS) ./...
+	$(GO) -C hack/ui test -count=1 $(TESTFLAGS) ./...
 
 .PHONY: ui-screenshots
 ui-screenshots: redis-server chromium ## take the screenshots in docs/ui, after nine minutes of history
@@ -128,7 +137,7 @@ test-kind-processes: redis-server c-compiler ## the same scenarios with processe
 
 .PHONY: bench
 bench: redis-server ## run the benchmarks (BENCH=regexp BENCHTIME=1s COUNT=1)
-	REDISTEST_REQUIRED=1 $(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -benchtime $(BENCHTIME) -count $(COUNT) -p 1 ./...
+	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -benchtime $(BENCHTIME) -count $(COUNT) -p 1 ./...
 
 .PHONY: bench-smoke
 bench-smoke: ## run every benchmark once
@@ -164,7 +173,7 @@ demo-shards: ## replicas share the objects of a controller, one is killed, anoth
 	$(GO) run ./examples/sharded-controller
 
 .PHONY: ci
-ci: lint test bench-smoke demo demo-redis ## what a pull request must pass
+ci: lint test-all bench-smoke demo demo-redis ## what a pull request must pass
 
 .PHONY: release-check
 release-check: ## check the committed sources before a tag (STRICT=1: like the release workflow)

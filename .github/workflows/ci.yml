@@ -19,7 +19,7 @@ jobs:
           cache-dependency-path: "**/go.sum"
       - run: sudo make redis-server prometheus
       - run: make lint
-      - run: make test
+      - run: make test-all
       - run: make bench-smoke
       - run: make demo
       - run: make demo-redis

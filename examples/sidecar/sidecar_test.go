@@ -1,3 +1,5 @@
+//go:build long
+
 // Package sidecar tests the programs in this folder, each in two Pods: a sidecar and the program beside it.
 package sidecar
 
@@ -93,7 +95,7 @@ func TestNextLeaderWorksAfterTheOldOne(t *testing.T) {
 	}
 }
 
-// need has the test fail, or on a developer's machine skipped, without the commands. make test installs them.
+// need has the test fail, or on a developer's machine skipped, without the commands. make test-long installs them.
 func need(t *testing.T, commands ...string) {
 	t.Helper()
 	for _, name := range commands {
