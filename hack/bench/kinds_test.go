@@ -2,11 +2,15 @@ package main
 
 import (
 	"context"
+	"os"
+	"regexp"
+	"runtime"
 	"testing"
 	"time"
 
 	"github.com/ndyakov/go-redlock/hack/bench/contender"
 	"github.com/ndyakov/go-redlock/hack/bench/measure"
+	"github.com/ndyakov/go-redlock/hack/bench/scenario"
 )
 
 func measureOnce(t *testing.T, task measure.Task) measure.Result {
@@ -99,9 +103,30 @@ func TestWaitersAreCounted(t *testing.T) {
 	}
 }
 
-func TestElectionsAreCounted(t *testing.T) {
-	result := measureOnce(t, measure.Task{Kind: "elections", Contender: contender.Ours, Count: 20, Window: 3 * time.Second})
-	if v := result.Values; v["lost"] != 0 || v["never begun"] != 0 || v["all begun"] <= 0 {
-		t.Errorf("%v", v)
+// etcd and client-go take part if KUBEBUILDER_ASSETS has their servers, which take many minutes to build.
+func TestElectionsFillEveryColumn(t *testing.T) {
+	size := scenario.Size{Short: true, Only: regexp.MustCompile(contender.Ours)}
+	if os.Getenv("KUBEBUILDER_ASSETS") != "" {
+		size.Only = regexp.MustCompile("")
+	}
+	for _, s := range scenario.All() {
+		if s.Name != "elections-led" && s.Name != "elections-handover-3" {
+			continue
+		}
+		small := s.Task(size)
+		small.Count, small.Repeat, small.Renew, small.Window = 3, 3, 100*time.Millisecond, 200*time.Millisecond
+		s.Task, s.Fewer = func(scenario.Size) measure.Task { return small }, nil
+		result, err := s.Run(t.Context(), size)
+		must(t, err)
+		for _, c := range result.Contenders {
+			if c.Error != "" || c.Metrics["lost"] != 0 || c.Metrics["not begun"] != 0 || c.Metrics["p50"] < 0 {
+				t.Errorf("%s: %+v", s.Name, c)
+			}
+			for _, column := range s.Columns {
+				if _, found := c.Metrics[column.Head]; !found && (column.Key != "server cpu" || runtime.GOOS == "linux") {
+					t.Errorf("%s: %s lacks %q", s.Name, c.Name, column.Head)
+				}
+			}
+		}
 	}
 }

@@ -1,5 +1,5 @@
-// Command bench compares this library with hand-written Redis commands and other lock libraries, in one run, with its own
-// redis-server processes.
+// Command bench compares this library with hand-written Redis commands, other lock libraries, etcd and Kubernetes Leases, in one
+// run, with its own servers.
 package main
 
 import (
@@ -48,7 +48,7 @@ func serve(args []string) (bool, error) {
 	case len(args) == 1 && args[0] == "measure":
 		return true, measure.Serve(os.Stdin, os.Stdout)
 	case len(args) > 1 && args[0] == "keep":
-		return true, servers.Keep(os.Stdin, args[1:])
+		return true, servers.Keep(os.Stdin, os.Stdout, args[1:])
 	case len(args) == 3 && args[0] == "link":
 		return true, servers.ServeLink(os.Stdin, os.Stdout, args[1], args[2])
 	}
@@ -71,6 +71,7 @@ const (
 func parse(args []string) (o options, err error) {
 	flags := flag.NewFlagSet("bench", flag.ExitOnError)
 	pattern := flags.String("run", "", "measure only the scenarios whose name matches this `regexp`")
+	only := flags.String("only", "", "measure only the contenders whose name matches this `regexp`")
 	flags.IntVar(&o.size.Turns, "rounds", 0, fmt.Sprintf("how many rounds of what is measured in short turns (default %d, short %d)", fullRounds, shortRounds))
 	flags.BoolVar(&o.size.Short, "short", false, "measure all of it in a few minutes")
 	flags.BoolVar(&o.check, "check", false, fmt.Sprintf("fail when a limit is missed by more than half in each of %d runs", mostRuns))
@@ -85,6 +86,14 @@ func parse(args []string) (o options, err error) {
 	}
 	if o.page != "" && o.size.Short {
 		return o, errors.New("a page has full results: -page does not go with -short")
+	}
+	if *only != "" {
+		if o.page != "" || o.check {
+			return o, errors.New("limits compare the contenders of one run: -only does not go with -page or -check")
+		}
+		if o.size.Only, err = regexp.Compile(*only); err != nil {
+			return o, err
+		}
 	}
 	if o.size.Turns <= 0 {
 		o.size.Turns = fullRounds
@@ -102,7 +111,7 @@ func compare(ctx context.Context, o options) error {
 	var order []string
 	for _, s := range scenario.All() {
 		order = append(order, s.Name)
-		if !o.chosen.MatchString(s.Name) {
+		if !o.chosen.MatchString(s.Name) || len(s.Chosen(o.size)) == 0 {
 			continue
 		}
 		if err := measureOne(ctx, s, o, results); err != nil {
@@ -110,7 +119,7 @@ func compare(ctx context.Context, o options) error {
 		}
 	}
 	if len(results.Scenarios) == 0 {
-		return errors.New("no scenario has such a name")
+		return errors.New("no scenario has such a name and such a contender")
 	}
 	if o.jsonFile != "" {
 		if err := results.WriteFile(o.jsonFile); err != nil {

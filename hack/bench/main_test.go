@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 func TestRunWritesResults(t *testing.T) {
 	dir := t.TempDir()
 	page, results := filepath.Join(dir, "page.md"), filepath.Join(dir, "all.json")
-	text := "# Title\n\n<!-- bench: begin -->\nold\n<!-- bench: end -->\n\nThe rest.\n"
+	text := "# Title\n\n<!-- bench: elections -->\n<!-- bench: end -->\n\n<!-- bench: begin -->\nold\n<!-- bench: end -->\n\nThe rest.\n"
 	if err := os.WriteFile(page, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestRunWritesResults(t *testing.T) {
 			t.Errorf("%s: the floor is %v times itself", s.Name, floor.Metrics["to the floor"])
 		}
 	}
-	for _, want := range []string{"# Title", "### Limits", "(page/lock-unlock.svg)", "| rueidislock | ", "The rest."} {
+	for _, want := range []string{"# Title", "| our limit |", "### Limits", "(page/lock-unlock.svg)", "| rueidislock | ", "The rest."} {
 		if !strings.Contains(string(read(t, page)), want) {
 			t.Errorf("the page lacks %q:\n%s", want, read(t, page))
 		}
@@ -134,6 +134,9 @@ func TestParseRefusesBadFlags(t *testing.T) {
 		{"all"},
 		{"-short", "-page", "page.md"},
 		{"-run", "("},
+		{"-only", "("},
+		{"-only", "etcd", "-page", "page.md"},
+		{"-only", "etcd", "-check"},
 	} {
 		if _, err := parse(args); err == nil {
 			t.Errorf("%q is accepted", args)

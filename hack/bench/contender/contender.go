@@ -20,16 +20,25 @@ const (
 	Redsync          = "redsync"
 	Redislock        = "bsm/redislock"
 	Rueidislock      = "rueidislock"
+
+	OursElection = "go-redlock, election"
+	Etcd         = "etcd"
+	KubeLease    = "client-go Lease"
 )
 
 // Peers are the other libraries.
-var Peers = []string{Redsync, Redislock, Rueidislock}
+var Peers = []string{Redsync, Redislock, Rueidislock, Etcd, KubeLease}
+
+// Candidates are compared in elections.
+var Candidates = []string{OursElection, OursFenced, Etcd, KubeLease}
 
 // Settings are the settings of a measurement.
 type Settings struct {
-	Addrs []string      // of one Redis, or of the independent nodes of Redlock
+	Addrs []string      // of one server, or of the independent nodes of Redlock
 	TTL   time.Duration // of every lease
 	Renew time.Duration // how often a lease is renewed while it is held; 0: never
+
+	Token, CAFile string // of an API server
 }
 
 // Session is a contender that is connected to its nodes.

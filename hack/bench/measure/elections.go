@@ -4,82 +4,114 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"runtime"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-	"k8s.io/client-go/tools/leaderelection"
-
-	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/hack/bench/contender"
-	"github.com/ndyakov/go-redlock/redlock"
+	"github.com/ndyakov/go-redlock/hack/bench/servers"
 )
 
-// elections makes this process the only candidate in Count elections for the time of Window, with the default durations. A term
-// that ends in this time counts as lost.
-func elections(ctx context.Context, t Task) (Result, error) {
-	if t.Contender != contender.Ours {
-		return Result{}, errors.New("it has no elections")
-	}
-	client := redis.NewClient(&redis.Options{Addr: t.Addrs[0], PoolSize: contender.PoolSize})
-	defer func() { _ = client.Close() }()
-	manager, err := redlock.NewSingle(client)
+// elections makes this process the only candidate in Count elections. The terms begin before the round and end after it, so that
+// profiles show only the cost of leading.
+type elections struct {
+	task      Task
+	candidate contender.Candidate
+	terms     []func() bool      // each reports whether it lasts
+	begun     map[string]float64 // measured before the round
+	stop      context.CancelFunc
+	running   sync.WaitGroup
+}
+
+func startElections(ctx context.Context, t Task) (Measurement, error) {
+	c, err := contender.OpenCandidate(t.Contender, t.Settings)
 	if err != nil {
+		return nil, err
+	}
+	warmUpWith(t.Count, func(name string) error { return c.Lead(ctx, name, func(func() bool) {}) })
+	campaign, stop := context.WithCancel(context.WithoutCancel(ctx))
+	e := &elections{task: t, candidate: c, stop: stop}
+	terms := make(chan func() bool, t.Count)
+	memory, goroutines := liveMemory(), runtime.NumGoroutine()
+
+	waiting, giveUp := context.WithTimeout(ctx, t.Patience)
+	defer giveUp()
+	begin := time.Now()
+	for i := range t.Count {
+		e.running.Go(func() { // a failure counts as not begun, or as lost
+			_ = c.Lead(campaign, fmt.Sprint("election-", i), func(leads func() bool) {
+				terms <- leads
+				<-campaign.Done()
+			})
+		})
+	}
+	for len(e.terms) < t.Count && waiting.Err() == nil {
+		select {
+		case leads := <-terms:
+			e.terms = append(e.terms, leads)
+		case <-waiting.Done():
+		}
+	}
+	if len(e.terms) == 0 {
+		return nil, errors.Join(errors.New("no term began"), e.Close())
+	}
+	e.begun = map[string]float64{"elections": float64(t.Count), "never begun": float64(t.Count - len(e.terms))}
+	if len(e.terms) == t.Count {
+		e.begun["all begun"] = float64(time.Since(begin))
+	}
+	time.Sleep(t.Renew) // what the first renewal leaves behind counts as memory
+	e.begun["memory"] = (liveMemory() - memory) / float64(t.Count)
+	e.begun["goroutines"] = float64(runtime.NumGoroutine()-goroutines) / float64(t.Count)
+	return e, nil
+}
+
+func (e *elections) Round(ctx context.Context) (Result, error) {
+	before, known := servers.CPUTime(e.task.ServerPIDs)
+	begin, cpu := time.Now(), cpuTime()
+	select {
+	case <-time.After(e.task.Window):
+	case <-ctx.Done():
+		return Result{}, ctx.Err()
+	}
+	values, seconds := maps.Clone(e.begun), time.Since(begin).Seconds()
+	values["cpu"] = float64(cpuTime()-cpu) / seconds
+	if after, stillKnown := servers.CPUTime(e.task.ServerPIDs); known && stillKnown {
+		values["server cpu"] = float64(after-before) / seconds
+	}
+	values["lost"] = 0
+	for _, leads := range e.terms {
+		if !leads() {
+			values["lost"]++
+		}
+	}
+	return Result{Values: values}, nil
+}
+
+func (e *elections) Close() error {
+	e.stop()
+	e.running.Wait()
+	return e.candidate.Close()
+}
+
+// succession measures handovers between Count candidates of one election, each with connections of its own.
+func succession(ctx context.Context, t Task) (_ Result, err error) {
+	var holders []holder
+	for range t.Count {
+		c, failed := contender.OpenCandidate(t.Contender, t.Settings)
+		if failed != nil {
+			return Result{}, failed
+		}
+		defer func() { err = errors.Join(err, c.Close()) }()
+		holders = append(holders, func(ctx context.Context, work func()) error {
+			return c.Lead(ctx, "handover", func(func() bool) { work() })
+		})
+	}
+	r := startRelay(ctx, t, holders)
+	defer r.stop()
+	if err := r.warmUp(); err != nil {
 		return Result{}, err
 	}
-	defer func() { _ = manager.Close() }()
-
-	var (
-		running        sync.WaitGroup
-		lost           atomic.Int64
-		began          = make([]atomic.Bool, t.Count)
-		leading        atomic.Int64
-		campaign, stop = context.WithCancel(ctx)
-	)
-	defer running.Wait()
-	defer stop()
-	memory := liveMemory()
-	begin, cpu := time.Now(), cpuTime()
-	for i := range t.Count {
-		e, err := election.New(election.Config{
-			Manager: manager, Namespace: "bench", Name: fmt.Sprint("election-", i), Identity: "bench",
-			Callbacks: leaderelection.LeaderCallbacks{
-				OnStartedLeading: func(ctx context.Context) {
-					if began[i].CompareAndSwap(false, true) {
-						leading.Add(1)
-					}
-					<-ctx.Done()
-				},
-				OnStoppedLeading: func() {
-					if campaign.Err() == nil {
-						lost.Add(1)
-					}
-				},
-			},
-		})
-		if err != nil {
-			return Result{}, err
-		}
-		running.Go(func() { _ = e.Run(campaign) })
-	}
-	var all time.Duration // until every term had begun
-	for time.Since(begin) < t.Window && ctx.Err() == nil {
-		time.Sleep(10 * time.Millisecond)
-		if all == 0 && leading.Load() == int64(t.Count) {
-			all = time.Since(begin)
-		}
-	}
-	values := map[string]float64{
-		"lost":        float64(lost.Load()),
-		"never begun": float64(int64(t.Count) - leading.Load()),
-		"cpu":         float64(cpuTime()-cpu) / time.Since(begin).Seconds(),
-		"goroutines":  float64(runtime.NumGoroutine()) / float64(t.Count),
-	}
-	if all > 0 {
-		values["all begun"] = float64(all)
-	}
-	values["memory"] = (liveMemory() - memory) / float64(t.Count)
-	return Result{Values: values}, ctx.Err()
+	samples, err := r.measure()
+	return Result{Samples: map[string][]float64{"handover": samples}}, err
 }

@@ -3,6 +3,8 @@ package measure
 import (
 	"errors"
 	"os"
+	"path/filepath"
+	"runtime"
 	"runtime/pprof"
 )
 
@@ -11,6 +13,9 @@ import (
 func startProfiles(base string) (end func() error, err error) {
 	if base == "" {
 		return func() error { return nil }, nil
+	}
+	if err := os.MkdirAll(filepath.Dir(base), 0o755); err != nil {
+		return nil, err
 	}
 	cpu, err := os.Create(base + ".cpu")
 	if err != nil {
@@ -21,6 +26,7 @@ func startProfiles(base string) (end func() error, err error) {
 	}
 	return func() error {
 		pprof.StopCPUProfile()
+		runtime.GC() // the profile shows the heap as of the last collection
 		allocs, err := os.Create(base + ".allocs")
 		if err != nil {
 			return errors.Join(err, cpu.Close())

@@ -32,6 +32,8 @@ type Task struct {
 	Patience time.Duration // how long to wait for a lease before it counts as not acquired
 	Bound    time.Duration // what has not been measured after it has failed
 	Profile  string        // where profiles of the rounds are written, if anywhere
+
+	ServerPIDs []int // whose CPU time is measured
 }
 
 // Result is what was measured in one round.
@@ -48,14 +50,15 @@ type Measurement interface {
 
 // kinds are the kinds of measurements.
 var kinds = map[string]func(context.Context, Task) (Measurement, error){
-	"pairs":     startPairs,
-	"steps":     startSteps,
-	"handover":  inOne(handover),
-	"crash":     inOne(crash),
-	"silence":   inOne(silence),
-	"leases":    inOne(leases),
-	"waiters":   inOne(waiters),
-	"elections": inOne(elections),
+	"pairs":      startPairs,
+	"steps":      startSteps,
+	"handover":   inOne(handover),
+	"crash":      inOne(crash),
+	"silence":    inOne(silence),
+	"leases":     inOne(leases),
+	"waiters":    inOne(waiters),
+	"elections":  startElections,
+	"succession": inOne(succession),
 }
 
 // Start prepares a measurement.

@@ -33,13 +33,17 @@ func liveMemory() float64 {
 
 // warmUp opens the connections, and starts as many goroutines as there will be. What remains of them does not belong to a lease.
 func warmUp(ctx context.Context, goroutines int, s contender.Session) {
+	warmUpWith(goroutines, func(name string) error { return pair(ctx, s.Mutex(name)) })
+}
+
+func warmUpWith(goroutines int, use func(name string) error) {
 	var wg sync.WaitGroup
 	all := make(chan struct{})
 	for i := range goroutines {
 		wg.Go(func() {
 			<-all
 			if i < 2*contender.PoolSize {
-				_ = pair(ctx, s.Mutex(fmt.Sprint("warm-up-", i))) // what fails here fails again where it counts
+				_ = use(fmt.Sprint("warm-up-", i)) // what fails here fails again where it counts
 			}
 		})
 	}

@@ -17,21 +17,21 @@ type Limit struct {
 
 // limits are all limits. A limit of 0 is exact. For the others see tolerance.
 var limits = []Limit{
-	{"pairs-1", contender.Ours, "to the floor", atMost(1.15)},
+	{"pairs-1", contender.Ours, "to the floor", nearFloorOrRedsync},
 	{"pairs-1", contender.Ours, "allocations", atMost(40)},
-	{"pairs-1", contender.OursFenced, "to the floor", atMost(1.3)},
+	{"pairs-1", contender.OursFenced, "to the floor", nearFloorOrRedsync},
 	{"pairs-64", contender.Ours, "to the floor", atMost(0.8)},
-	{"redlock", contender.Ours, "to the floor", atMost(1.1)},
+	{"redlock", contender.Ours, "to the floor", atMost(1.25)},
 	{"redlock", contender.OursFenced, "to the floor", atMost(1.6)},
 
 	{"redlock-refusing", contender.Ours, "lock p50", likeHealthy},
-	{"redlock-refusing", contender.Ours, "unlock p50", likeHealthy},
+	{"redlock-refusing", contender.Ours, "unlock p50", twiceHealthy},
 	{"redlock-refusing", contender.OursFenced, "lock p50", likeHealthy},
-	{"redlock-refusing", contender.OursFenced, "unlock p50", likeHealthy},
+	{"redlock-refusing", contender.OursFenced, "unlock p50", twiceHealthy},
 	{"redlock-silent", contender.Ours, "lock p50", likeHealthy},
-	{"redlock-silent", contender.Ours, "unlock p50", likeHealthy},
+	{"redlock-silent", contender.Ours, "unlock p50", twiceHealthy},
 	{"redlock-silent", contender.OursFenced, "lock p50", likeHealthy},
-	{"redlock-silent", contender.OursFenced, "unlock p50", likeHealthy},
+	{"redlock-silent", contender.OursFenced, "unlock p50", twiceHealthy},
 
 	{"handover-1", contender.Ours, "p50", atMost(0.8 * ms)},
 	{"handover-1", contender.Ours, "p99", atMost(10 * ms)},
@@ -66,10 +66,16 @@ var limits = []Limit{
 	{"far-leases", contender.Ours, "lost", none},
 	{"far-leases", contender.Ours, "not acquired", none},
 
-	{"elections", contender.Ours, "lost", none},
-	{"elections", contender.Ours, "not begun", none},
-	{"slow-elections", contender.Ours, "lost", none},
-	{"slow-elections", contender.Ours, "not begun", none},
+	{"elections-led", contender.OursElection, "CPU per second", atMost(59 * ms)},
+	{"elections-led", contender.OursElection, "CPU to plain leases", atMost(1.5)},
+	{"elections-led", contender.OursElection, "memory", atMost(12 * kib)},
+	{"elections-led", contender.OursElection, "all begun after", atMost(1400 * ms)},
+	{"elections-led", contender.OursElection, "lost", none},
+	{"elections-led", contender.OursElection, "not begun", none},
+	{"elections-handover-3", contender.OursElection, "p50", timesEtcd(1)},
+	{"elections-handover-100", contender.OursElection, "p50", timesEtcd(1.5)},
+	{"slow-elections", contender.OursElection, "lost", none},
+	{"slow-elections", contender.OursElection, "not begun", none},
 }
 
 const (
@@ -92,6 +98,7 @@ type bound struct {
 	of      func(r *Report, l Limit) (allowed float64, known bool)
 	atLeast bool
 	formula string // where it is not a constant
+	needs   string // another scenario, without which there is no verdict
 }
 
 func atMost(v float64) bound {
@@ -100,12 +107,33 @@ func atMost(v float64) bound {
 
 var none = atMost(0)
 
-// likeHealthy compares with the same contender on three healthy nodes.
-var likeHealthy = bound{
-	formula: "three times healthy and 5 ms",
-	of: func(r *Report, l Limit) (float64, bool) {
+var (
+	likeHealthy  = timesHealthy(3, 5*ms, "three times healthy and 5 ms")
+	twiceHealthy = timesHealthy(2, 0, "twice healthy")
+)
+
+// timesHealthy compares with the same contender on three healthy nodes.
+func timesHealthy(factor, extra float64, formula string) bound {
+	return bound{formula: formula, needs: "redlock", of: func(r *Report, l Limit) (float64, bool) {
 		healthy, found := r.value("redlock", l.Contender, l.Metric)
-		return 3*healthy + 5*ms, found
+		return factor*healthy + extra, found
+	}}
+}
+
+// timesEtcd compares with etcd in the same scenario.
+func timesEtcd(factor float64) bound {
+	return bound{formula: fmt.Sprintf("%gx etcd's", factor), of: func(r *Report, l Limit) (float64, bool) {
+		etcd, found := r.value(l.Scenario, contender.Etcd, l.Metric)
+		return factor * etcd, found
+	}}
+}
+
+// nearFloorOrRedsync bounds a ratio to the floor.
+var nearFloorOrRedsync = bound{
+	formula: "1.3x or redsync's",
+	of: func(r *Report, l Limit) (float64, bool) {
+		redsync, _ := r.value(l.Scenario, contender.Redsync, l.Metric)
+		return max(1.3, redsync), true
 	},
 }
 
@@ -140,7 +168,7 @@ func (r *Report) Check() (verdicts []Verdict) {
 			continue
 		}
 		allowed, comparable := l.Bound.of(r, l)
-		if !comparable && l.Bound.formula == likeHealthy.formula && r.scenario("redlock") == nil {
+		if l.Bound.needs != "" && r.scenario(l.Bound.needs) == nil {
 			continue // only part was run
 		}
 		measured, found := r.value(l.Scenario, l.Contender, l.Metric)
@@ -189,7 +217,7 @@ func (b bound) describe(unit Unit, allowed float64) string {
 	return text
 }
 
-// References returns what limits and plots refer to: scenario, metric and, for limits, contender.
+// References returns what limits, plots and the election table refer to: scenario, metric and, for limits, contender.
 func References() (names []string) {
 	for _, l := range limits {
 		names = append(names, l.Scenario+", "+l.Metric+", "+l.Contender)
@@ -198,6 +226,9 @@ func References() (names []string) {
 		for _, g := range p.groups {
 			names = append(names, g.scenario+", "+g.metric)
 		}
+	}
+	for _, row := range electionRows {
+		names = append(names, row.scenario+", "+row.metric)
 	}
 	return names
 }

@@ -38,12 +38,15 @@ func writeVerdicts(b *strings.Builder, verdicts []Verdict) {
 	writeRow(b, "scenario", "contender", "metric", "limit", "measured", "")
 	writeRow(b, "---", "---", "---", "---", "---", "---")
 	for _, v := range verdicts {
-		verdict := "met"
-		if !v.Met {
-			verdict = "**missed**"
-		}
-		writeRow(b, v.Title, v.Contender, v.Metric, v.Allowed, v.Measured, verdict)
+		writeRow(b, v.Title, v.Contender, v.Metric, v.Allowed, v.Measured, v.markdown())
 	}
+}
+
+func (v Verdict) markdown() string {
+	if v.Met {
+		return "met"
+	}
+	return "**missed**"
 }
 
 func writeReasons(b *strings.Builder, verdicts []Verdict) {

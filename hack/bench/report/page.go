@@ -11,10 +11,11 @@ import (
 	"strings"
 )
 
-// The generated part of a page is between these lines.
+// The generated parts of a page begin with one of these lines, and end with endMark.
 const (
-	beginMark = "<!-- bench: begin -->"
-	endMark   = "<!-- bench: end -->"
+	electionsMark = "<!-- bench: elections -->" // optional
+	beginMark     = "<!-- bench: begin -->"
+	endMark       = "<!-- bench: end -->"
 )
 
 // resultsFile has the results that the page shows. It is in the folder of the plots.
@@ -40,7 +41,10 @@ func (r *Report) UpdatePage(file string, order []string) error {
 		return err
 	}
 	drawings := merged.drawAll()
-	page, err := replacePart(string(text), merged.markdown(filepath.Base(dir), drawings))
+	page, err := replacePart(string(text), beginMark, merged.markdown(filepath.Base(dir), drawings))
+	if err == nil && strings.Contains(page, electionsMark) {
+		page, err = replacePart(page, electionsMark, merged.electionTable())
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", file, err)
 	}
@@ -116,11 +120,11 @@ func (r *Report) withoutRounds() *Report {
 	return brief
 }
 
-func replacePart(page, part string) (string, error) {
-	before, rest, begins := strings.Cut(page, beginMark)
+func replacePart(page, mark, part string) (string, error) {
+	before, rest, begins := strings.Cut(page, mark)
 	_, after, ends := strings.Cut(rest, endMark)
 	if !begins || !ends {
-		return "", fmt.Errorf("there is no line %q before a line %q", beginMark, endMark)
+		return "", fmt.Errorf("there is no line %q before a line %q", mark, endMark)
 	}
-	return before + beginMark + "\n\n" + part + "\n" + endMark + after, nil
+	return before + mark + "\n\n" + part + "\n" + endMark + after, nil
 }

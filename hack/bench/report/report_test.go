@@ -55,9 +55,10 @@ func TestCheckComparesWithLimits(t *testing.T) {
 		scenario, head string
 		met, failed    bool
 	}{
-		{"a ratio at its limit", []*Scenario{one("pairs-1", "to the floor", map[string]float64{ours: 1.15})}, "pairs-1", "to the floor", true, false},
-		{"a ratio above it", []*Scenario{one("pairs-1", "to the floor", map[string]float64{ours: 1.72})}, "pairs-1", "to the floor", false, false},
-		{"a ratio above it by more than half", []*Scenario{one("pairs-1", "to the floor", map[string]float64{ours: 1.73})}, "pairs-1", "to the floor", false, true},
+		{"a ratio at its limit", []*Scenario{one("pairs-1", "to the floor", map[string]float64{ours: 1.3})}, "pairs-1", "to the floor", true, false},
+		{"a ratio above it", []*Scenario{one("pairs-1", "to the floor", map[string]float64{ours: 1.94})}, "pairs-1", "to the floor", false, false},
+		{"a ratio above it by more than half", []*Scenario{one("pairs-1", "to the floor", map[string]float64{ours: 1.96})}, "pairs-1", "to the floor", false, true},
+		{"a ratio above it, but not above redsync's", []*Scenario{one("pairs-1", "to the floor", map[string]float64{ours: 1.5, contender.Redsync: 1.5})}, "pairs-1", "to the floor", true, false},
 		{"what was not measured", []*Scenario{one("pairs-1", "time", map[string]float64{ours: 1})}, "pairs-1", "to the floor", false, true},
 		{"no lost lease", []*Scenario{one("leases", "lost", map[string]float64{ours: 0})}, "leases", "lost", true, false},
 		{"one lost lease", []*Scenario{one("leases", "lost", map[string]float64{ours: 1})}, "leases", "lost", false, true},
@@ -65,8 +66,8 @@ func TestCheckComparesWithLimits(t *testing.T) {
 		{"not as fast", []*Scenario{one("slow-pairs", "pairs per second", map[string]float64{ours: 700, contender.Redsync: 900})}, "slow-pairs", "pairs per second", false, false},
 		{"slower by more than half", []*Scenario{one("slow-pairs", "pairs per second", map[string]float64{ours: 599, contender.Redsync: 900})}, "slow-pairs", "pairs per second", false, true},
 		{"no peer to compare with", []*Scenario{one("slow-pairs", "pairs per second", map[string]float64{ours: 700})}, "slow-pairs", "pairs per second", false, true},
-		{"a fault that costs 5 ms", []*Scenario{healthy(1 * ms), one("redlock-silent", "unlock p50", map[string]float64{ours: 8 * ms})}, "redlock-silent", "unlock p50", true, false},
-		{"a fault that costs too much", []*Scenario{healthy(1 * ms), one("redlock-silent", "unlock p50", map[string]float64{ours: 12.1 * ms})}, "redlock-silent", "unlock p50", false, true},
+		{"a fault that doubles the time", []*Scenario{healthy(1 * ms), one("redlock-silent", "unlock p50", map[string]float64{ours: 2 * ms})}, "redlock-silent", "unlock p50", true, false},
+		{"a fault that costs too much", []*Scenario{healthy(1 * ms), one("redlock-silent", "unlock p50", map[string]float64{ours: 3.1 * ms})}, "redlock-silent", "unlock p50", false, true},
 		{"a slow handover", []*Scenario{timed("pairs-1", "time", contender.Floor, 0.085*ms), timed("handover-1", "p50", ours, 1.3*ms)}, "handover-1", "p50", false, true},
 		{"a slow handover on a slow machine", []*Scenario{timed("pairs-1", "time", contender.Floor, 0.17*ms), timed("handover-1", "p50", ours, 2.3*ms)}, "handover-1", "p50", false, false},
 		{"one that is slower still", []*Scenario{timed("pairs-1", "time", contender.Floor, 0.17*ms), timed("handover-1", "p50", ours, 2.5*ms)}, "handover-1", "p50", false, true},
@@ -158,15 +159,15 @@ func TestFormat(t *testing.T) {
 
 func TestReplacePart(t *testing.T) {
 	page := "before\n" + beginMark + "\nold\n" + endMark + "\nafter\n"
-	got, err := replacePart(page, "new")
+	got, err := replacePart(page, beginMark, "new")
 	if want := "before\n" + beginMark + "\n\nnew\n" + endMark + "\nafter\n"; got != want || err != nil {
 		t.Errorf("the page is %q, %v, want %q", got, err, want)
 	}
-	if again, err := replacePart(got, "new"); again != got || err != nil {
+	if again, err := replacePart(got, beginMark, "new"); again != got || err != nil {
 		t.Errorf("the second time the page is %q, %v", again, err)
 	}
 	for _, page := range []string{"", beginMark, endMark + "\n" + beginMark} {
-		if _, err := replacePart(page, "new"); err == nil {
+		if _, err := replacePart(page, beginMark, "new"); err == nil {
 			t.Errorf("%q is accepted", page)
 		}
 	}
@@ -213,6 +214,19 @@ func TestPageShowsTheReasonForAMissedLimit(t *testing.T) {
 		if !names[name] {
 			t.Errorf("there is a reason for %v, which is no limit", name)
 		}
+	}
+}
+
+func TestElectionTableComparesWithEtcd(t *testing.T) {
+	r := new(Report)
+	for _, name := range []string{"elections-handover-3", "elections-handover-100"} {
+		r.Add(measured(&Scenario{Name: name, Columns: []Column{{Head: "p50", Unit: Time}}},
+			map[string]float64{contender.OursElection: 3 * ms, contender.OursFenced: 1 * ms, contender.Etcd: 2 * ms}))
+	}
+	want := "--- |\n| handover p50, 3 candidates | 3.0 ms | 1.0 ms | 2.0 ms | no result | ≤ 2.0 ms (1x etcd's): **missed** |\n" +
+		"| handover p50, 100 candidates | 3.0 ms | 1.0 ms | 2.0 ms | no result | ≤ 3.0 ms (1.5x etcd's): met |\n"
+	if got := r.electionTable(); !strings.HasSuffix(got, want) {
+		t.Errorf("the table is\n%s\nwant it to end with\n%s", got, want)
 	}
 }
 

@@ -66,7 +66,7 @@ func manyScenarios() []*Scenario {
 	}, {
 		Name: "slow-pairs", Title: "a round trip of 10 ms, 128 goroutines",
 		About:      "Each locks and unlocks a key of its own.",
-		Contenders: onOneRedis, RoundTrip: slow, FullRounds: 5, PeersCount: true,
+		Contenders: onOneRedis, RoundTrip: slow, FullRounds: 5, Rivals: contender.Peers,
 		Task: func(s Size) measure.Task {
 			return measure.Task{
 				Kind: "pairs", Count: 128, WarmUp: 2, Window: pick(s, 3*time.Second, time.Second),
@@ -90,30 +90,4 @@ func manyScenarios() []*Scenario {
 		Task:    func(s Size) measure.Task { return holding(s, 500, 5*time.Second, 1500*time.Millisecond) },
 		Columns: lost,
 	}}
-}
-
-func electionScenarios() []*Scenario {
-	elections := func(name, title, about string, roundTrip time.Duration) *Scenario {
-		return &Scenario{
-			Name: name, Title: title, About: about, Contenders: []string{contender.Ours}, RoundTrip: roundTrip, FullRounds: 1,
-			Task: func(s Size) measure.Task {
-				return measure.Task{
-					Kind: "elections", Count: 10_000, Window: pick(s, time.Minute, 18*time.Second), Bound: 3 * time.Minute,
-				}
-			},
-			Columns: []report.Column{
-				{Head: "lost", Key: "lost", How: report.Worst, Unit: report.Count},
-				{Head: "not begun", Key: "never begun", How: report.Worst, Unit: report.Count},
-				{Head: "all begun after", Key: "all begun", How: report.Worst, Unit: report.Time},
-				{Head: "CPU per second", Key: "cpu", How: report.Median, Unit: report.Time},
-				{Head: "memory", Key: "memory", How: report.Median, Unit: report.Bytes},
-				{Head: "goroutines", Key: "goroutines", How: report.Median, Unit: report.Fraction},
-			},
-		}
-	}
-	return []*Scenario{
-		elections("elections", "10 000 elections in one process",
-			"One candidate for each, with LeaseDuration 15 s, RenewDeadline 10 s and RetryPeriod 2 s, for a minute. Memory and goroutines are per candidate.", 0),
-		elections("slow-elections", "a round trip of 10 ms, 10 000 elections", "The same.", slow),
-	}
 }

@@ -43,7 +43,7 @@ func pairScenarios() []*Scenario {
 	}
 	return []*Scenario{{
 		Name: "pairs-1", Title: "lock and unlock, 1 goroutine", About: "A free key is locked and unlocked repeatedly.",
-		Contenders: onOneRedis, Task: pairsOf(1), Turns: true, Columns: costs,
+		Contenders: onOneRedis, Task: pairsOf(1), Turns: true, Rivals: []string{contender.Redsync}, Columns: costs,
 	}, {
 		Name: "pairs-64", Title: "lock and unlock, 64 goroutines",
 		About:      "The same in 64 goroutines, each with its own key. The time is the total time divided by the number of pairs.",

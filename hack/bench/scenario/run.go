@@ -1,16 +1,19 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/ndyakov/go-redlock/hack/bench/contender"
 	"github.com/ndyakov/go-redlock/hack/bench/measure"
 	"github.com/ndyakov/go-redlock/hack/bench/report"
+	"github.com/ndyakov/go-redlock/hack/bench/servers"
 )
 
 // run is a running scenario.
@@ -23,6 +26,7 @@ type run struct {
 	measured map[string]*report.Measured
 	failures map[string]string // of the contenders
 	load     string            // of the machine, before
+	versions []string          // of the stores
 }
 
 // Run measures all contenders of a scenario: each once per round, in changing order. The error is about the measurement. Errors
@@ -34,7 +38,7 @@ func (s *Scenario) Run(ctx context.Context, size Size) (_ *report.Scenario, err 
 	}
 	defer at.close()
 	r := &run{
-		Scenario: s, size: size, at: at, load: report.Load(), names: s.contenders(size),
+		Scenario: s, size: size, at: at, load: report.Load(), names: s.Chosen(size),
 		children: make(map[string]*child), measured: make(map[string]*report.Measured), failures: make(map[string]string),
 	}
 	defer func() {
@@ -59,7 +63,20 @@ func (s *Scenario) Run(ctx context.Context, size Size) (_ *report.Scenario, err 
 
 // measure adds one round of one contender.
 func (r *run) measure(ctx context.Context, name string) error {
-	c, err := r.childFor(ctx, name)
+	t := r.Task(r.size)
+	t.Contender, t.Count = name, cmp.Or(r.Fewer[name], t.Count)
+	if r.Stores == nil {
+		t.Addrs, t.Direct = r.at.addrs, r.at.nodes[0].Addr
+	} else {
+		store, err := servers.StartStore(ctx, r.Stores[name])
+		if err != nil {
+			return err
+		}
+		defer store.Close()
+		t.Addrs, t.Token, t.CAFile, t.ServerPIDs = []string{store.Addr}, store.Token, store.CAFile, store.PIDs
+		r.versions = append(r.versions, store.Versions...)
+	}
+	c, err := r.childFor(ctx, t)
 	var result measure.Result
 	if err == nil {
 		if result, err = c.round(); err != nil {
@@ -86,15 +103,14 @@ func (r *run) measure(ctx context.Context, name string) error {
 }
 
 // childFor returns the existing child, or a new one with empty servers.
-func (r *run) childFor(ctx context.Context, name string) (*child, error) {
+func (r *run) childFor(ctx context.Context, t measure.Task) (*child, error) {
+	name := t.Contender
 	if c := r.children[name]; c != nil {
 		return c, nil
 	}
 	if err := r.at.flush(ctx); err != nil {
 		return nil, err
 	}
-	t := r.Task(r.size)
-	t.Contender, t.Addrs, t.Direct = name, r.at.addrs, r.at.nodes[0].Addr
 	if r.size.Profiles != "" {
 		t.Profile = filepath.Join(r.size.Profiles, r.Name+"-"+strings.NewReplacer("/", "-", ", ", "-", " ", "-").Replace(name))
 	}
@@ -109,7 +125,11 @@ func (r *run) report() *report.Scenario {
 	result := &report.Scenario{
 		Name: r.Name, Title: r.Title, About: r.About, Date: report.Today(), Load: r.load, Rounds: r.rounds(r.size), Columns: r.Columns,
 	}
-	floor := r.measured[contender.Floor]
+	if len(r.versions) > 0 { // not in the environment, so that other scenarios run without these programs
+		slices.Sort(r.versions)
+		result.About += " With " + strings.Join(slices.Compact(r.versions), " and ") + "."
+	}
+	floor := r.measured[cmp.Or(r.Floor, contender.Floor)]
 	if floor == nil {
 		floor = new(report.Measured)
 	}

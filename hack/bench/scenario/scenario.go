@@ -2,6 +2,7 @@
 package scenario
 
 import (
+	"regexp"
 	"slices"
 	"time"
 
@@ -22,19 +23,26 @@ type Scenario struct {
 	RoundTrip  time.Duration                 // between the contender and every server
 	Task       func(Size) measure.Task
 	Columns    []report.Column
+	Floor      string         // the base of ratios, if it is not contender.Floor
+	Fewer      map[string]int // the Count of contenders that cannot bear the task's
+
+	// Stores replaces Nodes by servers that run for one round of one contender, because even an idle API server would disturb the
+	// others. It does not go with Turns.
+	Stores map[string]servers.StoreKind
 
 	// Turns lets the contenders take many short turns in processes that keep running, so that other load on the machine affects
 	// all equally. Otherwise each round starts anew, FullRounds times in a full run and once in a short one.
 	Turns      bool
 	FullRounds int
-	PeersCount bool // a limit compares with the peers: the short run has them, too
+	Rivals     []string // the peers that a limit compares with: the short run has them, too
 }
 
 // Size is the size of a run.
 type Size struct {
 	Turns    int // of the scenarios that take turns
 	Short    bool
-	Profiles string // a folder for profiles, if there is one
+	Profiles string         // a folder for profiles, if there is one
+	Only     *regexp.Regexp // chooses the contenders, unless it is nil
 }
 
 // pick returns full in a full run, and short in a short one.
@@ -52,17 +60,14 @@ func (s *Scenario) rounds(size Size) int {
 	return pick(size, s.FullRounds, 1)
 }
 
-func (s *Scenario) contenders(size Size) []string {
-	if !size.Short || s.PeersCount {
-		return s.Contenders
-	}
-	var names []string
-	for _, name := range s.Contenders {
-		if !slices.Contains(contender.Peers, name) {
-			names = append(names, name)
+// Chosen returns the contenders of a run.
+func (s *Scenario) Chosen(size Size) []string {
+	return slices.DeleteFunc(slices.Clone(s.Contenders), func(name string) bool {
+		if size.Only != nil {
+			return !size.Only.MatchString(name)
 		}
-	}
-	return names
+		return size.Short && slices.Contains(contender.Peers, name) && !slices.Contains(s.Rivals, name)
+	})
 }
 
 // All returns the scenarios in the order in which they are run and reported.

@@ -15,6 +15,9 @@ type topology struct {
 
 func (s *Scenario) start(ctx context.Context) (t *topology, err error) {
 	t = new(topology)
+	if s.Stores != nil {
+		return t, nil
+	}
 	defer func() {
 		if err != nil {
 			t.close()

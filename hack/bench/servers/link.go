@@ -1,13 +1,10 @@
 package servers
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"io"
 	"net"
-	"os"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -21,22 +18,11 @@ type Link struct {
 
 // StartLink returns a link to the node at addr with the given round trip.
 func StartLink(addr string, roundTrip time.Duration) (*Link, error) {
-	read, write, err := os.Pipe()
+	k, line, err := startKeeper("link", addr, roundTrip.String())
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("the link to %s did not start: %w", addr, err)
 	}
-	defer func() { _ = read.Close() }()
-	k, err := startKeeper(write, "link", addr, roundTrip.String())
-	_ = write.Close() // the process has it
-	if err != nil {
-		return nil, err
-	}
-	line, err := bufio.NewReader(read).ReadString('\n')
-	if err != nil {
-		k.end()
-		return nil, fmt.Errorf("the link to %s did not start: %w: %s", addr, err, k.log)
-	}
-	return &Link{Addr: strings.TrimSpace(line), keeper: k}, nil
+	return &Link{Addr: line, keeper: k}, nil
 }
 
 // Freeze stops all traffic. Connections stay open.

@@ -1,5 +1,5 @@
-// Package servers starts the servers of the benchmarks: redis-server processes, faulty nodes, and links with a delay. All are on
-// the loopback interface, and end with the process that started them.
+// Package servers starts the servers of the benchmarks: Redis, etcd, kube-apiserver, faulty nodes, and links with a delay. All are
+// on the loopback interface, and end with the process that started them.
 package servers
 
 import (
@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"strconv"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -22,22 +23,23 @@ const (
 	attempts     = 5 // a port that was free can be taken before the server has it
 )
 
-// Redis is a redis-server process without persistence.
+// Redis is a redis-server process.
 type Redis struct {
 	Addr   string
 	Client *redis.Client // for the measurement
 	keeper *keeper
+	pid    int
 }
 
-// StartRedis starts a server, and waits until it answers.
-func StartRedis(ctx context.Context) (*Redis, error) {
+// StartRedis starts a server, and waits until it answers. It has no persistence unless args say so.
+func StartRedis(ctx context.Context, args ...string) (*Redis, error) {
 	binary, err := exec.LookPath("redis-server")
 	if err != nil {
 		return nil, err
 	}
 	var errs []error
 	for range attempts {
-		r, err := startRedis(ctx, binary)
+		r, err := startRedis(ctx, binary, args)
 		if err == nil {
 			return r, nil
 		}
@@ -46,41 +48,31 @@ func StartRedis(ctx context.Context) (*Redis, error) {
 	return nil, fmt.Errorf("start redis-server: %w", errors.Join(errs...))
 }
 
-func startRedis(ctx context.Context, binary string) (*Redis, error) {
+func startRedis(ctx context.Context, binary string, args []string) (*Redis, error) {
 	addr, err := freeAddr()
 	if err != nil {
 		return nil, err
 	}
 	_, port, _ := net.SplitHostPort(addr)
-	k, err := startKeeper(nil, "keep", binary, "--bind", loopback, "--port", port,
-		"--save", "", "--appendonly", "no", "--dir", os.TempDir(), "--maxclients", "10000", "--loglevel", "warning")
+	k, pid, err := keep(binary, append([]string{"--bind", loopback, "--port", port,
+		"--save", "", "--appendonly", "no", "--dir", os.TempDir(), "--maxclients", "10000", "--loglevel", "warning"}, args...)...)
 	if err != nil {
 		return nil, err
 	}
-	r := &Redis{Addr: addr, Client: redis.NewClient(&redis.Options{Addr: addr}), keeper: k}
-	if err := r.awaitReady(ctx); err != nil {
+	r := &Redis{Addr: addr, Client: redis.NewClient(&redis.Options{Addr: addr}), keeper: k, pid: pid}
+	if err := k.await(ctx, readyTimeout, r.probe); err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
 	return r, nil
 }
 
-func (r *Redis) awaitReady(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
-	defer cancel()
-	for {
-		conn, err := net.DialTimeout("tcp", r.Addr, readyTimeout) // the client would wait long between its tries
-		if err == nil {
-			_ = conn.Close()
-			return r.Client.Ping(ctx).Err()
-		}
-		select {
-		case <-ctx.Done():
-			return errors.Join(ctx.Err(), err)
-		case <-r.keeper.exited:
-			return fmt.Errorf("it exited: %s", bytes.TrimSpace(r.keeper.log.Bytes()))
-		case <-time.After(5 * time.Millisecond):
-		}
+func (r *Redis) probe(ctx context.Context) error {
+	conn, err := net.DialTimeout("tcp", r.Addr, readyTimeout) // the client would wait long between its tries
+	if err != nil {
+		return err
 	}
+	_ = conn.Close()
+	return r.Client.Ping(ctx).Err()
 }
 
 // Close ends the server.
@@ -106,28 +98,61 @@ type keeper struct {
 	exited chan struct{}
 }
 
-// startKeeper starts this program with args. Its output goes to stdout, unless that is nil.
-func startKeeper(stdout *os.File, args ...string) (*keeper, error) {
+// startKeeper starts this program with args, and returns the first line of its output.
+func startKeeper(args ...string) (*keeper, string, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	k := &keeper{cmd: exec.Command(self, args...), log: new(bytes.Buffer), exited: make(chan struct{})}
 	k.cmd.Stderr = k.log
-	if stdout != nil {
-		k.cmd.Stdout = stdout
+	stdout, err := k.cmd.StdoutPipe()
+	if err != nil {
+		return nil, "", err
 	}
 	if k.stdin, err = k.cmd.StdinPipe(); err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	if err := k.cmd.Start(); err != nil {
-		return nil, err
+		return nil, "", err
 	}
+	var line string
+	_, err = fmt.Fscanln(stdout, &line)
 	go func() {
 		defer close(k.exited)
 		_ = k.cmd.Wait()
 	}()
-	return k, nil
+	if err != nil {
+		k.end()
+		return nil, "", fmt.Errorf("%w: %s", err, k.log)
+	}
+	return k, line, nil
+}
+
+// keep starts a server under a keeper, and returns the server's process ID.
+func keep(binary string, args ...string) (*keeper, int, error) {
+	k, line, err := startKeeper(append([]string{"keep", binary}, args...)...)
+	pid, _ := strconv.Atoi(line) // Keep writes nothing else
+	return k, pid, err
+}
+
+// await waits until probe succeeds.
+func (k *keeper) await(ctx context.Context, timeout time.Duration, probe func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
+		err := probe(ctx)
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return errors.Join(ctx.Err(), err)
+		case <-k.exited:
+			return fmt.Errorf("it exited: %s", bytes.TrimSpace(k.log.Bytes()))
+		case <-time.After(pause):
+		}
+	}
 }
 
 func (k *keeper) end() {
@@ -140,8 +165,8 @@ func (k *keeper) end() {
 	}
 }
 
-// Keep is the main function of a keeper: it runs a command until in ends.
-func Keep(in io.Reader, args []string) error {
+// Keep is the main function of a keeper: it runs a command until in ends, and writes its process ID.
+func Keep(in io.Reader, out io.Writer, args []string) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
 		_, _ = io.Copy(io.Discard, in)
@@ -149,7 +174,11 @@ func Keep(in io.Reader, args []string) error {
 	}()
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
-	err := cmd.Run()
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	_, _ = fmt.Fprintln(out, cmd.Process.Pid) // fails only if the parent has ended
+	err := cmd.Wait()
 	if ctx.Err() != nil {
 		return nil
 	}

@@ -1,0 +1,83 @@
+package scenario
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ndyakov/go-redlock/hack/bench/contender"
+	"github.com/ndyakov/go-redlock/hack/bench/measure"
+	"github.com/ndyakov/go-redlock/hack/bench/report"
+	"github.com/ndyakov/go-redlock/hack/bench/servers"
+)
+
+var stores = map[string]servers.StoreKind{
+	contender.OursElection: servers.SyncedRedis,
+	contender.OursFenced:   servers.SyncedRedis,
+	contender.Etcd:         servers.Etcd,
+	contender.KubeLease:    servers.APIServer,
+}
+
+// electionDefaults are those of election.Config and of Kubernetes' own controllers.
+var electionDefaults = contender.Settings{TTL: 15 * time.Second, Renew: 2 * time.Second}
+
+// kubeLeases leaves an API server on two cores room to renew all in time.
+const kubeLeases = 500
+
+var leadingCosts = []report.Column{
+	{Head: "CPU per second", Key: "cpu", How: report.Median, Unit: report.Time},
+	{Head: "memory", Key: "memory", How: report.Median, Unit: report.Bytes},
+	{Head: "goroutines", Key: "goroutines", How: report.Median, Unit: report.Fraction},
+	{Head: "all begun after", Key: "all begun", How: report.Median, Unit: report.Time},
+	{Head: "lost", Key: "lost", How: report.Worst, Unit: report.Count},
+	{Head: "not begun", Key: "never begun", How: report.Worst, Unit: report.Count},
+}
+
+// leading is the task of many elections. Windows are whole intervals, because renewals come in bursts.
+func leading(full, short time.Duration) func(Size) measure.Task {
+	return func(s Size) measure.Task {
+		return measure.Task{
+			Kind: "elections", Count: 10_000, Window: pick(s, full, short), Patience: 30 * time.Second, Bound: 3 * time.Minute,
+			Settings: electionDefaults,
+		}
+	}
+}
+
+func electionScenarios() []*Scenario {
+	all := []*Scenario{{
+		Name: "elections-led", Title: "10 000 elections in one process",
+		About: fmt.Sprintf("One candidate for each; client-go leads only %d. CPU is measured for 12 s after all terms have begun. "+
+			"Memory and goroutines are per election, with the caller's goroutine.", kubeLeases),
+		Contenders: contender.Candidates, Stores: stores, Floor: contender.OursFenced, FullRounds: 2,
+		Task: leading(12*time.Second, 4*time.Second), Fewer: map[string]int{contender.KubeLease: kubeLeases},
+		Columns: slices.Concat([]report.Column{
+			{Head: "elections", Key: "elections", How: report.Median, Unit: report.Count},
+			{Head: "servers' CPU per second", Key: "server cpu", How: report.Median, Unit: report.Time},
+			{Head: "CPU to plain leases", Key: "cpu", How: report.Ratio, Unit: report.Times},
+		}, leadingCosts),
+	}}
+	for _, candidates := range []int{3, 100} {
+		all = append(all, &Scenario{
+			Name: fmt.Sprint("elections-handover-", candidates), Title: fmt.Sprintf("handover between %d candidates", candidates),
+			About: "The time from the end of a leader's work to the start of the next one's. Each candidate has its own client, " +
+				"and its own Manager or session, and leads for 20 ms. A round ends after 150 handovers or 6 s.",
+			Contenders: contender.Candidates, Stores: stores, Rivals: []string{contender.Etcd}, FullRounds: 2,
+			Task: func(s Size) measure.Task {
+				return measure.Task{
+					Kind: "succession", Count: candidates, Hold: 20 * time.Millisecond, Repeat: pick(s, 150, 75), Window: 6 * time.Second,
+					Settings: electionDefaults,
+				}
+			},
+			Columns: []report.Column{
+				{Head: "p50", Key: "handover", How: report.P50, Unit: report.Time},
+				{Head: "p99", Key: "handover", How: report.P99, Unit: report.Time},
+			},
+		})
+	}
+	return append(all, &Scenario{
+		Name: "slow-elections", Title: "a round trip of 10 ms, 10 000 elections",
+		About:      "As \"10 000 elections in one process\", for a minute, and without persistence.",
+		Contenders: []string{contender.OursElection}, RoundTrip: slow, FullRounds: 1,
+		Task: leading(time.Minute, 16*time.Second), Columns: leadingCosts,
+	})
+}
