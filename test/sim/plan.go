@@ -12,6 +12,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"time"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 )
 
 // plan is everything that a seed fixes.
@@ -38,7 +40,7 @@ type fault struct {
 	from, to          time.Duration
 	nodes, candidates set // whose links fail
 	kind              faultKind
-	dirs              [2]bool
+	dirs              bubble.Direction
 	delay             time.Duration
 	act               action
 }
@@ -77,8 +79,8 @@ func (f fault) String() string {
 	if f.kind != none {
 		s += fmt.Sprintf("; candidates %v", f.candidates)
 	}
-	if f.dirs != [2]bool{} {
-		s += fmt.Sprintf("; to nodes %v, from nodes %v", f.dirs[toServer], f.dirs[toClient])
+	if f.dirs != 0 {
+		s += fmt.Sprintf("; to nodes %v, from nodes %v", f.dirs&bubble.ToServer != 0, f.dirs&bubble.ToClient != 0)
 	}
 	if f.delay > 0 {
 		s += fmt.Sprintf("; by %v", f.delay)
@@ -142,7 +144,7 @@ func (p plan) drawFault(r *rand.Rand) fault {
 	if r.IntN(6) == 0 {
 		f.nodes = all(p.nodes)
 	}
-	dirs := [][2]bool{{true, false}, {false, true}, {true, true}}[r.IntN(3)]
+	dirs := []bubble.Direction{bubble.ToServer, bubble.ToClient, bubble.Both}[r.IntN(3)]
 	switch r.IntN(16) {
 	case 0, 1, 2:
 		f.what, f.kind, f.dirs = "silent", silent, dirs
@@ -158,11 +160,11 @@ func (p plan) drawFault(r *rand.Rand) fault {
 		f.what, f.kind = "partition", refused
 		f.nodes, f.candidates = some(r, p.nodes), some(r, p.candidates)
 		if r.IntN(2) == 0 {
-			f.kind, f.dirs = silent, [2]bool{true, true}
+			f.kind, f.dirs = silent, bubble.Both
 		}
 	case 8:
 		// A paused process sends and receives nothing. Then it receives everything at once.
-		f.what, f.kind, f.dirs = "pause", silent, [2]bool{true, true}
+		f.what, f.kind, f.dirs = "pause", silent, bubble.Both
 		f.nodes, f.candidates = all(p.nodes), one(r.IntN(p.candidates))
 	case 9:
 		f.what, f.kind, f.act, f.candidates = "restart", refused, restart, all(p.candidates)

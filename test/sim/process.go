@@ -84,7 +84,7 @@ func (p *process) crash() {
 	p.w.judge.gone(p)
 	p.dead.Store(true)
 	for _, l := range p.w.links[p.candidate] {
-		l.breakAll()
+		l.Reset()
 	}
 }
 

@@ -127,11 +127,11 @@ func (w *world) progressBound() time.Duration {
 
 func (w *world) newLink(c, n int) *link {
 	l := &link{
-		node:    w.nodes[n],
+		Link:    bubble.NewLink(w.nodes[n]),
 		latency: w.plan.latency,
 		rng:     rand.New(rand.NewPCG(w.plan.seed, uint64(1000*c+n))),
-		conns:   make(map[*conn]struct{}),
 	}
+	l.Fate = l.fate
 	for _, f := range w.plan.faults {
 		if f.kind != none && f.touches(c, n) {
 			l.windows = append(l.windows, window{f.kind, w.begin.Add(f.from), w.begin.Add(f.to), f.dirs, f.delay})
@@ -188,7 +188,7 @@ func (w *world) strike(f fault) {
 	time.Sleep(f.from)
 	w.note("%s, nodes %v", f.what, f.nodes)
 	if f.kind == refused {
-		w.eachLink(f, (*link).breakAll)
+		w.eachLink(f, (*link).Reset)
 	}
 	switch f.act {
 	case adminDelete:

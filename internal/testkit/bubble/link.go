@@ -25,6 +25,10 @@ const (
 // Link is the network between one process and a server. A test can cut, silence, hold, delay and mend it. Like TCP, it keeps the
 // order of data on a connection, and delivers what was sent before the client closed it. It is safe for concurrent use.
 type Link struct {
+	// Fate, if it is set before the first connection, decides for each write when it arrives, or that it is lost. A loss resets
+	// its connection. Calls do not overlap, and must not use the link.
+	Fate func(Direction) (arrival time.Time, lost bool)
+
 	server *miniredis.Miniredis
 
 	mu      sync.Mutex
@@ -45,7 +49,7 @@ func NewLink(server *miniredis.Miniredis) *Link {
 
 // Client returns a client that connects over the link. It is closed when the test ends.
 func (l *Link) Client(t testing.TB, change ...func(*redis.Options)) *redis.Client {
-	o := Options(l.dial)
+	o := Options(l.Dial)
 	for _, f := range change {
 		f(o)
 	}
@@ -98,6 +102,15 @@ func (l *Link) Mend() {
 // Break breaks all connections. New ones can be opened at once if the link works.
 func (l *Link) Break() { l.change(l.breakAll) }
 
+// Reset closes all connections for their clients. Unlike Break, it still delivers what they have sent.
+func (l *Link) Reset() {
+	l.change(func() {
+		for c := range l.conns {
+			_ = c.client.Close()
+		}
+	})
+}
+
 // breakAll breaks all connections. The caller holds l.mu.
 func (l *Link) breakAll() {
 	for c := range l.conns {
@@ -116,7 +129,8 @@ func (l *Link) change(f func()) {
 
 var errCut = errors.New("connection refused: the link is cut")
 
-func (l *Link) dial(ctx context.Context) (net.Conn, error) {
+// Dial opens a connection over the link.
+func (l *Link) Dial(ctx context.Context) (net.Conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err // as a dial over TCP does
 	}
@@ -157,7 +171,7 @@ type stream struct {
 }
 
 type chunk struct {
-	sent  time.Time
+	due   time.Time // without the link's delay
 	bytes []byte
 }
 
@@ -170,7 +184,7 @@ func (l *Link) relay(c *conn, d Direction, from, to net.Conn) {
 			n, err := from.Read(buf)
 			l.change(func() {
 				if n > 0 {
-					s.queue = append(s.queue, chunk{time.Now(), bytes.Clone(buf[:n])})
+					l.send(c, s, d, buf[:n])
 				}
 				s.ended = err != nil
 			})
@@ -198,6 +212,19 @@ func (l *Link) relay(c *conn, d Direction, from, to net.Conn) {
 	}()
 }
 
+// send puts data in flight. The caller holds l.mu.
+func (l *Link) send(c *conn, s *stream, d Direction, data []byte) {
+	due, lost := time.Now(), false
+	if l.Fate != nil {
+		due, lost = l.Fate(d)
+	}
+	if lost {
+		_ = c.client.Close()
+		return
+	}
+	s.queue = append(s.queue, chunk{due, bytes.Clone(data)})
+}
+
 // next waits for the next data to deliver. It returns nothing when the stream has ended.
 func (l *Link) next(c *conn, s *stream, d Direction) (ch chunk, ok bool) {
 	l.mu.Lock()
@@ -210,7 +237,7 @@ func (l *Link) next(c *conn, s *stream, d Direction) (ch chunk, ok bool) {
 			return chunk{}, false
 		}
 		ch, s.queue = s.queue[0], s.queue[1:]
-		if wait := time.Until(ch.sent.Add(l.delay[d])); l.delay[d] > 0 && wait > 0 {
+		if wait := time.Until(ch.due.Add(l.delay[d])); wait > 0 {
 			l.mu.Unlock()
 			time.Sleep(wait)
 			l.mu.Lock()
