@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,38 +12,8 @@ import (
 	"strings"
 )
 
-// hunter is the test that must find a mutant: a simulation, or named tests of a package.
-type hunter struct {
-	pkg   string
-	tests []string // none: a simulation, over many seeds
-	plans string   // of a simulation: the test that runs it
-}
-
-// The simulations: of leases and elections, and of shards.
-var (
-	simulation      = hunter{pkg: "test/sim", plans: "TestPlans"}
-	shardSimulation = hunter{pkg: "test/sim", plans: "TestShardPlans"}
-)
-
-// by returns the hunter that runs tests of redlock/.
-func by(tests ...string) hunter { return hunter{pkg: "redlock", tests: tests} }
-
-func (h hunter) String() string {
-	if len(h.tests) == 0 {
-		return "the simulation " + h.plans
-	}
-	return strings.Join(h.tests, ", ")
-}
-
-func (h hunter) args(seeds int) []string {
-	if len(h.tests) == 0 {
-		return []string{"-test.run=^" + h.plans + "$", "-test.timeout=20m", fmt.Sprint("-seeds=", seeds)}
-	}
-	return []string{"-test.run=^(" + strings.Join(h.tests, "|") + ")$", "-test.timeout=90s"}
-}
-
 // hunt builds the tests with the broken library, runs them, and returns where and how they failed.
-func (m mutant) hunt(ctx context.Context, seeds int) (where, fault string, err error) {
+func (m mutant) hunt(ctx context.Context) (where, fault string, err error) {
 	dir, err := os.MkdirTemp("", "mutant")
 	if err != nil {
 		return "", "", err
@@ -54,7 +23,8 @@ func (m mutant) hunt(ctx context.Context, seeds int) (where, fault string, err e
 	if err != nil {
 		return "", "", err
 	}
-	out, err := m.by.run(ctx, dir, overlay, m.by.args(seeds)...)
+	pkg, test, _ := strings.Cut(m.by, ".")
+	out, err := run(ctx, dir, overlay, pkg, test)
 	switch found := findFault(out); {
 	case errors.Is(err, errNotBuilt) || ctx.Err() != nil:
 		return "", "", err
@@ -71,23 +41,21 @@ const module = "github.com/ndyakov/go-redlock"
 
 var errNotBuilt = errors.New("it cannot be built")
 
-// run builds and runs the tests. The binary runs in its package's folder, as with go test.
-func (h hunter) run(ctx context.Context, dir, overlay string, args ...string) (out []byte, err error) {
+// run builds and runs tests of a package. The binary runs in its package's folder, as with go test.
+func run(ctx context.Context, dir, overlay, pkg string, tests ...string) (out []byte, err error) {
 	binary := filepath.Join(dir, "mutant.test")
-	flags := []string{"test", "-c", "-ldflags=-w", "-overlay", overlay, "-o", binary}
-	if len(h.tests) > 0 { // which end soon: compiling takes longer
-		flags = append(flags, "-gcflags="+module+"/...=-N -l")
-	}
-	build := exec.CommandContext(ctx, "go", append(flags, "./"+h.pkg)...)
+	// Without optimisation and symbols: building takes longer than the tests.
+	build := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-gcflags="+module+"/...=-N -l -dwarf=false",
+		"-overlay", overlay, "-o", binary, "./"+pkg)
 	if out, err := build.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("%w: %w\n%s", errNotBuilt, err, out)
 	}
-	test := exec.CommandContext(ctx, binary, args...)
-	test.Dir = h.pkg
-	test.Env = append(os.Environ(), "REDISTEST_REQUIRED=1")
-	if len(h.tests) == 0 {
-		test.Env = append(test.Env, "GOMAXPROCS=1")
+	test := exec.CommandContext(ctx, binary, "-test.run=^("+strings.Join(tests, "|")+")$", "-test.failfast", "-test.timeout=5m")
+	if pkg == "test/sim" && overlay != "" {
+		test.Args = append(test.Args, "-seeds=1000") // it ends at the first that fails
 	}
+	test.Dir = pkg
+	test.Env = append(os.Environ(), "REDISTEST_REQUIRED=1")
 	return test.CombinedOutput()
 }
 
@@ -113,32 +81,39 @@ func findFault(out []byte) []string {
 	return nil
 }
 
-// checkTests runs all named tests with the real library. A test that fails there, or does not exist, cannot find a mutant.
-func checkTests(ctx context.Context, chosen []mutant) error {
-	names := make(map[string]map[string]bool) // by package
+// checkTexts reports every mutant whose text or test is not in the sources.
+func checkTexts(chosen []mutant) error {
+	var stale []error
 	for _, m := range chosen {
-		for _, t := range m.by.tests {
-			if names[m.by.pkg] == nil {
-				names[m.by.pkg] = make(map[string]bool)
-			}
-			names[m.by.pkg][t] = true
+		_, err := m.broken()
+		stale = append(stale, err)
+		pkg, test, _ := strings.Cut(m.by, ".")
+		files, _ := filepath.Glob(pkg + "/*_test.go")
+		if !slices.ContainsFunc(files, func(file string) bool {
+			text, _ := os.ReadFile(file)
+			return strings.Contains(string(text), "\nfunc "+test+"(")
+		}) {
+			stale = append(stale, fmt.Errorf("%q: there is no test %s", m.name, m.by))
 		}
 	}
-	for pkg, tests := range names {
-		dir, err := os.MkdirTemp("", "mutant")
-		if err != nil {
-			return err
-		}
-		defer os.RemoveAll(dir)
-		h := hunter{pkg: pkg, tests: slices.Sorted(maps.Keys(tests))}
-		out, err := h.run(ctx, dir, "", append(h.args(0), "-test.v", "-test.timeout=10m")...)
-		if err != nil {
+	return errors.Join(stale...)
+}
+
+// checkTests runs all named tests with the real library. A test that fails there cannot find a mutant.
+func checkTests(ctx context.Context, chosen []mutant) error {
+	dir, err := os.MkdirTemp("", "mutant")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	tests := make(map[string][]string) // by package
+	for _, m := range chosen {
+		pkg, test, _ := strings.Cut(m.by, ".")
+		tests[pkg] = append(tests[pkg], test)
+	}
+	for pkg, names := range tests {
+		if out, err := run(ctx, dir, "", pkg, names...); err != nil {
 			return fmt.Errorf("the tests fail without a mutant: %w\n%.4000s", err, out)
-		}
-		for _, t := range h.tests {
-			if !strings.Contains(string(out), "--- PASS: "+t+" ") {
-				return fmt.Errorf("%s has no test %s, or it did not run", pkg, t)
-			}
 		}
 	}
 	return nil

@@ -1,159 +1,139 @@
 package main
 
-import "slices"
-
-// mutants are the broken variants of the library. Each breaks one thing.
-var mutants = slices.Concat(protocol, scripts, fencing, describing, holding, undoing, sending, scheduling, waiting, listening, electing, sharing)
-
-// protocol breaks the rules of Redlock.
-var protocol = []mutant{
-	{"quorum off by one", simulation, "redlock/quorum.go", []string{
-		"func quorumOf(n int) int { return n/2 + 1 }",
-		"func quorumOf(n int) int { return max(1, n/2) }"}},
-	{"validity without drift", simulation, "redlock/quorum.go", []string{
-		"return ttl - elapsed - drift(ttl, factor)",
-		"return ttl - elapsed"}},
-	{"validity counted from the answers", by("TestValidityCountsFromTheFirstCommand"), "redlock/acquire.go", []string{
-		"	v, err := a.collect(ctx, valid)\n",
-		"	v, err := a.collect(ctx, valid)\n	t.from = boottime.Now()\n"}},
-	{"a lease is held after its validity", by("TestLeaseIsNotHeldAfterItsValidity"), "redlock/term.go", []string{
-		"	if t.until.Until() <= 0 {\n		return false\n	}\n	t.state = held\n",
-		"	t.state = held\n"}},
-	{"one token for all attempts", simulation, "redlock/lease.go", []string{
-		"token: newToken()}",
+// mutants are the broken variants of the library. Each breaks one rule of exclusion or of the order of epochs.
+var mutants = []mutant{
+	// Exclusion: who acquires.
+	{"quorum off by one", "redlock.TestSilentMajorityIsNotContention", "redlock/internal/quorum/quorum.go", []string{
+		"func Of(n int) int { return n/2 + 1 }",
+		"func Of(n int) int { return max(1, n/2) }"}},
+	{"one token for all attempts", "redlock.TestLateCommandsDoNotTouchTheNextHoldersLease", "redlock/lease.go", []string{
+		"token: wire.NewToken()}",
 		"token: \"0123456789012345678901234567890123456789\"}"}},
-	{"a node that was silent counts as one that refused", by("TestSilentMajorityIsNotContention"), "redlock/votes.go", []string{
-		"			v.failed++\n			n.err = why(i)\n",
-		"			v.refused++\n			n.denied = true\n"}},
-	{"a lease that a caller no longer waits for is kept", by("TestAcquisitionIsUndoneWhenItsContextEnds"), "redlock/acquire.go", []string{
-		"	if err != nil {\n		m.undo(ctx, t.lease)\n		return interruptedError(l.key, err, last)\n",
-		"	if err != nil {\n		return interruptedError(l.key, err, last)\n"}},
-}
-
-// scripts breaks the Lua scripts.
-var scripts = []mutant{
-	{"release by plain DEL", simulation, "redlock/scripts/release.lua", []string{
-		"if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end",
-		"if not held then return 0 end"}},
-	{"renewal without comparing the token", simulation, "redlock/scripts/renew.lua", []string{
-		"if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end",
-		"if not held then return 0 end"}},
-	{"renewal recreates what is gone", simulation, "redlock/scripts/renew.lua", []string{
-		"if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end",
-		"if not held then redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2]) return 1 end"}},
-	{"a release is not published", by("TestWaiterIsWokenByTheRelease"), "redlock/scripts/release.lua", []string{
-		"if ARGV[2] ~= '' then",
-		"if ARGV[2] == '' then"}},
-	{"a release without rights on the channel fails", by("TestReleaseByAUserWithoutChannels"), "redlock/scripts/release.lua", []string{
-		"redis.pcall('PUBLISH'",
-		"redis.call('PUBLISH'"}},
-	{"an acquisition overwrites another client's lease", simulation, "redlock/scripts/propose.lua", []string{
+	{"an acquisition overwrites another client's lease", "test/sim.TestPlans", scripts + "propose.lua", []string{
 		"if held and string.sub(held, 1, 40) ~= ARGV[1] then return redis.call('PTTL', KEYS[1]) end\n",
 		"",
 		"if type(last) == 'table' or held then",
 		"if type(last) == 'table' then"}},
-	{"a fenced acquisition overwrites another client's lease", by("TestEveryKindOfNode"), "redlock/scripts/acquire.lua", []string{
+	{"a fenced acquisition overwrites another client's lease", "redlock.TestEveryKindOfNode", scripts + "acquire.lua", []string{
 		"if string.sub(held, 1, 40) ~= ARGV[1] then return redis.call('PTTL', KEYS[1]) end\n",
 		""}},
-}
+	{"an answer goes to another command of the pipeline", "redlock.TestAnswersOfABatchGoToTheirCommands", "redlock/internal/transport/execute.go", []string{
+		"	_, err := pipe.Exec(ctx)\n",
+		"	_, err := pipe.Exec(ctx)\n	for i := range commands[1:] {\n		commands[i].cmd, commands[i+1].cmd = commands[i+1].cmd, commands[i].cmd\n	}\n"}},
+	{"release by plain DEL", "redlock.TestLateCommandsDoNotTouchTheNextHoldersLease", scripts + "release.lua", []string{
+		"if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end",
+		"if not held then return 0 end"}},
+	{"renewal without comparing the token", "redlock.TestLateCommandsDoNotTouchTheNextHoldersLease", scripts + "renew.lua", []string{
+		"if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end",
+		"if not held then return 0 end"}},
+	{"renewal recreates what is gone", "redlock.TestNextRenewalReportsADeletedKey", scripts + "renew.lua", []string{
+		"if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end",
+		"if not held then redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2]) return 1 end"}},
+	{"metadata is replaced in another client's lease", "redlock.TestSetMetadataDoesNotTouchAnotherHoldersLease", scripts + "metadata.lua", []string{
+		"if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end",
+		"if not held then return 0 end"}},
 
-// fencing breaks fencing tokens, with one counter and with quorum fencing.
-var fencing = []mutant{
-	{"the fence is not counted up", simulation, "redlock/scripts/acquire.lua", []string{
+	// Exclusion: a holder stops before its keys can expire.
+	{"validity without drift", "redlock.TestValidityCountsFromTheFirstCommand", "redlock/internal/quorum/quorum.go", []string{
+		"return ttl - elapsed - Drift(ttl, factor)",
+		"return ttl - elapsed"}},
+	{"validity counted from the answers", "redlock.TestValidityCountsFromTheFirstCommand", "redlock/acquire.go", []string{
+		"	v, err := a.collect(ctx, valid)\n",
+		"	v, err := a.collect(ctx, valid)\n	t.from = boottime.Now()\n"}},
+	{"a lease is held after its validity", "redlock.TestLeaseIsNotHeldAfterItsValidity", "redlock/term.go", []string{
+		"	if t.until.Until() <= 0 {\n		return false\n	}\n	t.state = held\n",
+		"	t.state = held\n"}},
+	{"renewal counted from the answers", "test/sim.TestPlans", "redlock/renew.go", []string{
+		"	if !t.extendValidity(a.from, l.m.Validity(a.ttl)) {",
+		"	if !t.extendValidity(boottime.Now(), l.m.Validity(a.ttl)) {"}},
+	{"renewal bounded by the new deadline", "redlock.TestRenewalInFlightIsBoundedByTheOldValidity", "redlock/renew.go", []string{
+		"	left := t.capValidity(now, l.m.Validity(r.ttl))\n",
+		"	left := l.m.Validity(r.ttl)\n	t.until = now.Add(left)\n"}},
+	{"a shorter renewal does not shorten", "redlock.TestLateShorterRenewalDoesNotOutdateTheHolder", "redlock/term.go", []string{
+		"	if capped := now.Add(left); t.until.After(capped) {",
+		"	if capped := now.Add(left); false {"}},
+	{"an expired lease is renewed", "redlock.TestLeaseIsNotHeldAfterItsValidity", "redlock/term.go", []string{
+		"	if t.state != held || !t.until.After(now) || !until.After(now) {",
+		"	if _ = now; t.state != held {"}},
+	{"an unanswered shorter renewal is forgotten", "redlock.TestPendingShorterRenewalLimitsALongerOne", "redlock/renew_attempt.go", []string{
+		"			ttl = min(ttl, a.ttl)\n",
+		""}},
+	{"a majority that does not have the lease is no loss", "redlock.TestNextRenewalReportsADeletedKey", "redlock/renew.go", []string{
+		"	case quorum.Refused:\n		return t.l.loseByRenewal(t, r)\n	case quorum.Unknown:",
+		"	case quorum.Refused, quorum.Unknown:"}},
+	{"a loss is not reported at the end of the validity", "redlock.TestLeaseWithoutRenewalEnds", "redlock/term.go", []string{
+		"	at, slack := t.until.Mono(), time.Duration(0)\n",
+		"	at, slack := t.until.Mono().Add(MaxExpiry), time.Duration(0)\n"}},
+	{"a suspend is not noticed", "redlock/internal/schedule.TestScheduleWakesAllLeasesAfterASuspend", "redlock/internal/schedule/schedule.go", []string{
+		"	all := s.last.Suspended() > suspendThreshold\n",
+		"	all := false\n"}},
+	{"the lease is held while it is being released", "redlock.TestNothingIsHeldFromTheStartOfUnlock", "redlock/release.go", []string{
+		"	t, s, was := l.endForRelease()\n",
+		"	t, s := l.current()\n	was := l.reporter.holdTime(l)\n	defer l.endForRelease()\n"}},
+
+	// Exclusion: servers that restart empty.
+	{"the restart guard trusts a clock that was set forward", "redlock.TestGuardDoesNotTrustTheClockOfARestartedServer", "redlock/guard.go", []string{
+		"since(run); seen {",
+		"since(run); seen && false {"}},
+	{"the restart guard is not asked when a renewal gives a node the lease", "redlock.TestRenewalOfANodeThatWasGivenTheLeaseIsGuarded", "redlock/renew_attempt.go", []string{
+		"	if yes && l.m.cfg.RestartGuard && !a.t.lease.hasPassedGuard(c.Node) {",
+		"	if false {"}},
+
+	// Exclusion: the work of leaders.
+	{"the lease is released before the work has ended", "election.TestStopKeepsTheLeaseUntilTheWorkHasReturned", "election/term.go", []string{
+		"	case <-t.lock.Lost():\n	case <-t.returned.Done():\n",
+		"	case <-t.lock.Lost():\n	default:\n"}},
+	{"the lease is not renewed while the work ends", "election.TestStopKeepsTheLeaseUntilTheWorkHasReturned", "election/term.go", []string{
+		"	// 2. Keep the lease",
+		"	t.lock.StopRenewing()\n	// 2. Keep the lease"}},
+	{"a new term begins before the old work has ended", "election.TestCandidateWaitsForWorkThatIgnoresItsContext", "election/campaign.go", []string{
+		"	<-t.returned.Done()\n",
+		""}},
+	{"the work does not learn of a loss", "election.TestDeletedLeaseEndsTheTerm", "election/term.go", []string{
+		"		t.cancel(ErrLost)\n",
+		""}},
+	{"members with different numbers of shards work at the same time", "shards.TestMembersWithAnotherNumberOfShardsWait", "shards/session.go", []string{
+		"	case len(others) > 0:\n",
+		"	case false:\n"}},
+	{"a shard is handed over while its objects are reconciled", "shards/shardctrl.TestShardIsHandedOverWhenItsReconciliationsHaveReturned", "shards/shardctrl/sharding.go", []string{
+		"	t.running.Wait()\n",
+		""}},
+
+	// The order of epochs.
+	{"the fence is not counted up", "redlock.TestTokensGrowExactly", scripts + "acquire.lua", []string{
 		"  redis.call('INCR', KEYS[2])\n",
 		"  if last == '0' then redis.call('INCR', KEYS[2]) end\n"}},
-	{"counters are compared as numbers", by("TestFenceFloorIsExceeded"), "redlock/scripts/counter.lua", []string{
-		"  if #a ~= #b then return #a < #b end\n  return a < b\n",
-		"  return tonumber(a) < tonumber(b)\n"}},
-	{"counters are compared as text", by("TestFenceFloorIsExceeded"), "redlock/scripts/counter.lua", []string{
+	{"counters are compared as text", "redlock.TestFenceFloorIsExceeded", scripts + "counter.lua", []string{
 		"  if #a ~= #b then return #a < #b end\n",
 		""}},
-	{"the floor is ignored", by("TestFenceFloorIsExceeded"), "redlock/scripts/counter.lua", []string{
+	{"the floor is ignored", "redlock.TestFenceFloorIsExceeded", scripts + "counter.lua", []string{
 		"  if less(last, floor) then last = floor end\n",
 		""}},
-	{"a counter wraps", by("TestNoTokenFollowsTheHighestOne"), "redlock/scripts/counter.lua", []string{
-		"  if not less(last, '9223372036854775807') then",
-		"  if false then"}},
-	{"any text counts as a counter", by("TestBadCounterIsRefused"), "redlock/scripts/counter.lua", []string{
-		"if last and last ~= '0' and not string.match(last, '^[1-9]%d*$') then",
-		"if false then"}},
-	{"the agreed fence need not be stored by a majority", simulation, "redlock/acquire.go", []string{
+	{"the agreed fence need not be stored by a majority", "redlock.TestNodesThatFailBetweenThePhases", "redlock/acquire.go", []string{
 		"		v, err = l.agree(ctx, a)\n",
 		"		_, err = l.agree(ctx, a)\n"}},
-	{"the agreed fence is not counted up", simulation, "redlock/scripts/agree.lua", []string{
+	{"the agreed fence is not counted up", "redlock.TestQuorumTokenExceedsTheMajority", scripts + "agree.lua", []string{
 		"redis.call('SET', KEYS[2], ARGV[2])\n",
 		""}},
-	{"the agreed fence exceeds one node's only", by("TestQuorumTokenExceedsTheMajority"), "redlock/grant.go", []string{
+	{"the agreed fence exceeds one node's only", "redlock.TestQuorumTokenExceedsTheMajority", "redlock/grant.go", []string{
 		"		a.t.fence = max(a.t.fence, g.fence)\n",
 		"		a.t.fence = g.fence\n"}},
-	{"an agreed fence is stored although the counter is not behind", by("TestQuorumTokenOfALateNodeStays"), "redlock/scripts/agree.lua", []string{
+	{"an agreed fence is stored although the counter is not behind", "redlock.TestQuorumTokenOfALateNodeStays", scripts + "agree.lua", []string{
 		"if not less(last, ARGV[2]) then return fence == ARGV[2] and 1 or 0 end\n",
 		""}},
-	{"an agreed fence counts as stored although the counter is not behind", by("TestAgreementDoesNotCountANodeThatKnowsAGreaterToken"), "redlock/scripts/agree.lua", []string{
+	{"an agreed fence counts as stored although the counter is not behind", "redlock.TestAgreementDoesNotCountANodeThatKnowsAGreaterToken", scripts + "agree.lua", []string{
 		"return fence == ARGV[2] and 1 or 0 end",
 		"return 1 end"}},
-	{"a repeated agreement is refused", by("TestRepeatedAgreementIsTheSame"), "redlock/scripts/agree.lua", []string{
-		"return fence == ARGV[2] and 1 or 0 end",
-		"return 0 end"}},
-	{"an agreed fence is stored for another client's lease", by("TestAgreementDoesNotTouchAnotherHoldersLease"), "redlock/scripts/agree.lua", []string{
+	{"an agreed fence is stored for another client's lease", "redlock.TestAgreementDoesNotTouchAnotherHoldersLease", scripts + "agree.lua", []string{
 		"if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end",
 		"if not held then return 0 end"}},
-	{"an agreement ends the TTL", by("TestLeaseWithoutItsQuorumTokenIsNotHeld", "TestTokenOfTheSecondRoundReplacesTheFirst"), "redlock/scripts/agree.lua", []string{
-		", 'KEEPTTL')",
-		")"}},
-	{"a proposed fence is stored although the counter is higher", simulation, "redlock/scripts/propose.lua", []string{
+	{"a proposed fence is stored although the counter is higher", "redlock.TestQuorumTokenOfALateNodeStays", scripts + "propose.lua", []string{
 		"if last == ARGV[4] then",
 		"if true then"}},
-	{"a proposed fence is not counted up", by("TestQuorumTokensGrowByOne"), "redlock/scripts/propose.lua", []string{
+	{"a proposed fence is not counted up", "redlock.TestQuorumTokensGrowByOne", scripts + "propose.lua", []string{
 		"  redis.call('SET', KEYS[2], fence)\n",
 		""}},
-	{"a repeated proposal needs a second round", by("TestRepeatedAgreementIsTheSame"), "redlock/scripts/propose.lua", []string{
-		"if held and string.match(held, '^%x+[:!](%d*)') == ARGV[5] then return ARGV[4] end\n",
-		""}},
-	{"a proposed fence counts as agreed although a node knows a higher one", by("TestTokenOfTheSecondRoundReplacesTheFirst"), "redlock/agree.go", []string{
+	{"a proposed fence counts as agreed although a node knows a higher one", "redlock.TestTokenOfTheSecondRoundReplacesTheFirst", "redlock/agree.go", []string{
 		"	agreed := t.fence == a.floor\n",
 		"	agreed := true\n"}},
-	{"a node keeps the fence of the first round", by("TestTokenOfTheSecondRoundReplacesTheFirst"), "redlock/scripts/agree.lua", []string{
-		"if fence ~= ARGV[2] then",
-		"if fence == '' then"}},
-	{"nodes that grant late do not store the fence", by("TestQuorumTokenReachesALateNode"), "redlock/agree.go", []string{
-		"	a.onLateAnswer = ask\n",
-		""}},
-	{"a node that gets the lease back does not get the fence", by("TestHealingRestoresTheQuorumToken"), "redlock/heal.go", []string{
-		"	if put && l.byAgreement() {",
-		"	if put && !l.byAgreement() {"}},
-	{"a lease whose fence is not agreed has a holder", by("TestLeaseWithoutItsQuorumTokenIsNotHeld"), "redlock/holder.go", []string{
-		"if isFencePending(r.value) {",
-		"if false {"}},
-}
-
-// describing breaks metadata and requests to release.
-var describing = []mutant{
-	{"metadata is replaced in another client's lease", by("TestSetMetadataDoesNotTouchAnotherHoldersLease"), "redlock/scripts/metadata.lua", []string{
-		"if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end",
-		"if not held then return 0 end"}},
-	{"replacing metadata ends the TTL", by("TestSetMetadataKeepsTheRestOfTheLease"), "redlock/scripts/metadata.lua", []string{
-		", 'KEEPTTL')",
-		")"}},
-	{"late metadata replaces newer", by("TestLateSetMetadataDoesNotReplaceNewerMetadata"), "redlock/scripts/metadata.lua", []string{
-		"if revision and tonumber(revision) >= tonumber(ARGV[3]) then return 1 end\n",
-		""}},
-	{"new metadata takes a request to release away", by("TestSetMetadataKeepsARequest"), "redlock/scripts/metadata.lua", []string{
-		"string.sub(held, 41, 41) == '!' and '!' or ':'",
-		"':'"}},
-	{"a late agreement takes new metadata away", by("TestLateAgreementKeepsNewMetadata"), "redlock/scripts/agree.lua", []string{
-		"if fence ~= ARGV[2] then\n  redis.call('SET', KEYS[1], string.sub(held, 1, 41) .. ARGV[2] .. string.sub(held, 42 + #fence), 'KEEPTTL')\nend",
-		"redis.call('SET', KEYS[1], ARGV[1] .. ':' .. ARGV[2] .. ':', 'KEEPTTL')"}},
-	{"healing restores the first metadata", by("TestHealingRestoresTheNewestMetadata"), "redlock/term.go", []string{
-		"	if t.metadata.revision > 0 {",
-		"	if false {"}},
-	{"the metadata of any node is returned", by("TestHolderShowsTheNewestMetadata"), "redlock/holder.go", []string{
-		"revision > newest",
-		"revision+newest >= 0"}},
-	{"a request reaches a later holder", by("TestRequestIsForOneLease"), "redlock/scripts/request.lua", []string{
-		"string.sub(held, 1, 40) ~= ARGV[1]",
-		"false"}},
-	{"a request ends the TTL", by("TestHolderLearnsOfARequestFromItsNextRenewal"), "redlock/scripts/request.lua", []string{
-		", 'KEEPTTL')",
-		")"}},
 }

@@ -25,7 +25,6 @@ type result struct {
 }
 
 func main() {
-	seeds := flag.Int("seeds", 1000, "how many seeds the simulation may take for each")
 	only := flag.String("only", "", "run the mutants whose name, file or tests contain this")
 	jobs := flag.Int("jobs", runtime.NumCPU(), "how many to hunt for at a time")
 	flag.Parse()
@@ -34,22 +33,26 @@ func main() {
 
 	var chosen []mutant
 	for _, m := range mutants {
-		if strings.Contains(m.name+"\n"+m.file+"\n"+m.by.String(), *only) {
+		if strings.Contains(m.name+"\n"+m.file+"\n"+m.by, *only) {
 			chosen = append(chosen, m)
 		}
 	}
-	if err := checkTests(ctx, chosen); err != nil {
+	err := checkTexts(chosen)
+	if err == nil {
+		err = checkTests(ctx, chosen)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	results := huntAll(ctx, chosen, *seeds, *jobs)
+	results := huntAll(ctx, chosen, *jobs)
 	if found := report(results); found < len(results) || found == 0 {
 		os.Exit(1)
 	}
 }
 
 // huntAll tests as many mutants at a time as there are jobs.
-func huntAll(ctx context.Context, chosen []mutant, seeds, jobs int) []*result {
+func huntAll(ctx context.Context, chosen []mutant, jobs int) []*result {
 	var wg sync.WaitGroup
 	results := make([]*result, len(chosen))
 	places := make(chan struct{}, max(jobs, 1))
@@ -58,7 +61,7 @@ func huntAll(ctx context.Context, chosen []mutant, seeds, jobs int) []*result {
 		wg.Go(func() {
 			begin := time.Now()
 			r := &result{mutant: m}
-			r.where, r.fault, r.err = m.hunt(ctx, seeds)
+			r.where, r.fault, r.err = m.hunt(ctx)
 			r.took = time.Since(begin)
 			results[i] = r
 			verdict := "found"
@@ -82,7 +85,7 @@ func report(results []*result) (found int) {
 		if r.err == nil {
 			found++
 		} else {
-			where, what = "NOT FOUND by "+r.by.String(), r.err.Error()
+			where, what = "NOT FOUND by "+r.by, r.err.Error()
 		}
 		fmt.Fprintf(w, "%s\t%s\t%.1fs\t%s\n", r.name, where, r.took.Seconds(), what)
 	}

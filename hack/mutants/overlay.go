@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"encoding/hex"
 	"encoding/json"
@@ -14,7 +15,7 @@ import (
 // mutant is one way to break the library.
 type mutant struct {
 	name  string
-	by    hunter // who is expected to find it
+	by    string // the test that must find it, as folder.Name
 	file  string
 	edits []string // what to replace, and by what, in turn
 }
@@ -23,7 +24,7 @@ type mutant struct {
 func (m mutant) broken() (string, error) {
 	text, err := os.ReadFile(m.file)
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("%q: %w", m.name, err)
 	}
 	source := string(text)
 	if len(m.edits)%2 != 0 || len(m.edits) == 0 {
@@ -70,58 +71,36 @@ func (m mutant) overlay(dir string) (string, error) {
 	return name, os.WriteFile(name, list, 0o600)
 }
 
-var (
-	embedded = regexp.MustCompile(`//go:embed (scripts/\S+)\nvar (\w+) string`)
-	made     = regexp.MustCompile(`newScript\(([\w+]+), "([0-9a-f]{40})"\)`)
+const (
+	scripts = "redlock/internal/wire/scripts/"
+	digests = "redlock/internal/wire/script.go"
 )
 
-// redigest adds the Go files with the digests of the broken scripts. With the old digests every mutant of a script would fail in
+var loaded = regexp.MustCompile(`load\("([0-9a-f]{40})", "(.*)"\)`)
+
+// redigest adds the Go file with the digests of the broken scripts. With the old digests every mutant of a script would fail in
 // the same way, whatever it changes.
 func redigest(sources map[string]string) error {
-	const pkg = "redlock"
-	files, err := filepath.Glob(pkg + "/*.go")
+	original, err := os.ReadFile(digests)
 	if err != nil {
 		return err
 	}
-	texts, code := make(map[string]string), make(map[string]string)
-	for _, f := range files {
-		source, err := os.ReadFile(f)
-		if err != nil {
-			return err
-		}
-		for _, e := range embedded.FindAllStringSubmatch(string(source), -1) {
-			script := filepath.Join(pkg, e[1])
-			if broken, ok := sources[script]; ok {
-				texts[e[2]] = broken
-				continue
-			}
-			text, err := os.ReadFile(script)
+	source := string(original)
+	for _, script := range loaded.FindAllStringSubmatch(source, -1) {
+		sum := sha1.New()
+		for name := range strings.SplitSeq(script[2], `", "`) {
+			file := scripts + name + ".lua"
+			text, err := os.ReadFile(file)
 			if err != nil {
 				return err
 			}
-			texts[e[2]] = string(text)
+			sum.Write([]byte(cmp.Or(sources[file], string(text))))
 		}
-		if made.Match(source) {
-			code[f] = string(source)
-		}
+		source = strings.Replace(source, script[1], hex.EncodeToString(sum.Sum(nil)), 1)
 	}
-	changed := 0
-	for f, source := range code {
-		for _, s := range made.FindAllStringSubmatch(source, -1) {
-			var text strings.Builder
-			for part := range strings.SplitSeq(s[1], "+") {
-				text.WriteString(texts[part])
-			}
-			sum := sha1.Sum([]byte(text.String()))
-			if digest := hex.EncodeToString(sum[:]); digest != s[2] {
-				source = strings.Replace(source, s[2], digest, 1)
-				sources[f] = source
-				changed++
-			}
-		}
+	if source == string(original) {
+		return fmt.Errorf("%s loads no script from the broken file", digests)
 	}
-	if changed == 0 {
-		return fmt.Errorf("no script is made of the broken file")
-	}
+	sources[digests] = source
 	return nil
 }
