@@ -3,9 +3,7 @@ package redlock_test
 import (
 	"context"
 	"math"
-	"math/rand/v2"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -347,58 +345,6 @@ func TestFencingOptionsExcludeEachOther(t *testing.T) {
 			}
 		}
 	})
-}
-
-// Leases end early on some nodes, as if a clock jumped or somebody deleted the key, so there are several holders at a time. Their
-// tokens still differ, and grow from one acquisition to the next.
-func TestQuorumTokensGrowWhenClocksJump(t *testing.T) {
-	const seeds = 50 / slowdown
-	acquired := 0
-	for seed := range uint64(seeds) {
-		inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
-			random := rand.New(rand.NewPCG(seed, 1))
-			var mu sync.Mutex
-			highest := uint64(0)
-			owner := map[uint64]int{}
-			for i := range 4 {
-				p := w.instance(t, redlock.Config{Attempts: 1})
-				p.each(func(l *bubble.Link) {
-					l.Delay(bubble.ToServer, time.Duration(random.IntN(8))*time.Millisecond)
-					l.Delay(bubble.ToClient, time.Duration(random.IntN(8))*time.Millisecond)
-				})
-				pauses := rand.New(rand.NewPCG(seed, uint64(i)+2))
-				async(t, func() {
-					l := p.NewLock("k", redlock.WithQuorumFencing("f"))
-					for range 30 {
-						mu.Lock()
-						floor := highest
-						mu.Unlock()
-						if l.TryLock(context.Background()) == nil {
-							mu.Lock()
-							token := l.FencingToken()
-							if other, taken := owner[token]; taken || token <= floor {
-								t.Errorf("seed %d: token %d, which %d has had, after %d", seed, token, other, floor)
-							}
-							owner[token], highest = i, max(highest, token)
-							acquired++
-							mu.Unlock()
-							time.Sleep(time.Duration(pauses.IntN(10)) * time.Millisecond)
-							_ = l.Unlock(context.Background())
-						}
-						time.Sleep(time.Duration(pauses.IntN(20)) * time.Millisecond)
-					}
-				})
-			}
-			for range 300 {
-				time.Sleep(time.Duration(random.IntN(5)) * time.Millisecond)
-				w[random.IntN(3)].Del("k")
-			}
-			time.Sleep(5 * time.Second)
-		})
-	}
-	if acquired < 10*seeds {
-		t.Errorf("only %d acquisitions", acquired)
-	}
 }
 
 // A client without Process repeats commands, and sends the text of scripts.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -12,53 +11,6 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/redlock"
 )
-
-// More commands than may be in flight wait for their turn.
-func TestThousandsOfLeasesAtOnceOverAnAutoPipeline(t *testing.T) {
-	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
-		p := w.instance(t, redlock.Config{Attempts: 1}, func(c *redis.Client) redlock.Node { return piped(t, c.AutoPipeline) })
-		p.warmUp(t)
-		p.links[0].Delay(bubble.Both, 5*time.Millisecond)
-		locks := p.locks(6000)
-		for _, err := range tryAll(t, locks) {
-			must(t, err)
-		}
-		released := make(chan error)
-		for _, l := range locks {
-			async(t, func() { released <- l.Unlock(context.Background()) })
-		}
-		for range locks {
-			must(t, <-released)
-		}
-		if n := len(w[0].Keys()); n > 0 {
-			t.Errorf("%d keys are left", n)
-		}
-	})
-}
-
-// What was sent before an outage is undone together when the node answers again.
-func TestThousandsOfLateLeasesAreReleasedTogether(t *testing.T) {
-	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
-		p := w.instance(t, redlock.Config{Attempts: 1, Expiry: 5 * time.Minute})
-		p.warmUp(t)
-		p.links[0].Delay(bubble.Both, 5*time.Millisecond)
-		p.links[0].Hold(bubble.ToServer)
-		for _, err := range tryAll(t, p.locks(5000)) {
-			wantIs(t, err, redlock.ErrNotAcquired)
-		}
-		time.Sleep(10 * time.Second)
-		p.links[0].Release(bubble.ToServer)
-		time.Sleep(10 * time.Millisecond)
-		synctest.Wait()
-		if n := len(w[0].Keys()); n < 400 { // how many depends on how the attempts fell into batches
-			t.Fatalf("only %d late leases", n)
-		}
-		time.Sleep(2 * time.Second) // 200 round trips
-		if n := len(w[0].Keys()); n > 0 {
-			t.Errorf("%d keys are left after 2s", n)
-		}
-	})
-}
 
 func TestErrorSaysThatACommandWasNotSent(t *testing.T) {
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {

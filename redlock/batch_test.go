@@ -66,6 +66,7 @@ func (p *instance) warmUp(t *testing.T) {
 
 // Of leases that are requested together, another client holds every third. Each has its own metadata.
 func TestAnswersOfABatchGoToTheirCommands(t *testing.T) {
+	t.Parallel()
 	for name, opts := range map[string]func(i int) []redlock.LockOption{
 		"plain":  func(int) []redlock.LockOption { return nil },
 		"script": func(i int) []redlock.LockOption { return []redlock.LockOption{redlock.WithMetadata(strconv.Itoa(i))} },
@@ -231,6 +232,7 @@ func TestClientDoesNotRepeatABatch(t *testing.T) {
 }
 
 func TestBatchesAreBounded(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		n        int
 		metadata int

@@ -30,6 +30,7 @@ func (w world) splitContenders(t *testing.T, opts ...redlock.LockOption) (conten
 // Contenders split the nodes, and each finds a majority of them taken. One of them must get the lease, although each has only one
 // attempt, as the schedulers of cron jobs have.
 func TestOneOfSeveralTryLocksAtOnceSucceeds(t *testing.T) {
+	t.Parallel()
 	for range 20 {
 		inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 			results := make(chan error, len(w))
@@ -77,6 +78,7 @@ func TestContendersSplitTheNodesThatWork(t *testing.T) {
 
 // The same after a release for which all of them have waited. Nobody holds the lease, so they must not wait for its TTL.
 func TestWaitersThatCollideTryAgainSoon(t *testing.T) {
+	t.Parallel()
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		holder := w.instance(t, redlock.Config{}).NewLock("k", redlock.WithAutoRenew(10*time.Second))
 		contenders := w.splitContenders(t)

@@ -215,6 +215,7 @@ func TestExtendReturnsWhileAShorterOneMayStillArrive(t *testing.T) {
 }
 
 func TestLeaseIsRenewedInTimeAfterAShortExtend(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name   string
 		nodes  int

@@ -103,6 +103,7 @@ func (c *childProcess) hear(t *testing.T) (look string, held, wrote bool, fence 
 }
 
 func TestPausedProcessLearnsOfTheLossFromItsFirstCall(t *testing.T) {
+	t.Parallel()
 	srv := dial(t, redistest.Single(t))
 	key, counter, resource := redistest.Key(t), redistest.Key(t), redistest.Key(t)
 	// Given a process that holds a lease, renews it, and writes,

@@ -27,6 +27,7 @@ func restore(l *bubble.Link) {
 }
 
 func TestShortOutageDoesNotLoseTheLease(t *testing.T) {
+	t.Parallel()
 	for name, sever := range severed {
 		for _, outage := range []time.Duration{1500 * time.Millisecond, 8 * time.Second} {
 			t.Run(fmt.Sprintf("%s for %v", name, outage), func(t *testing.T) {
@@ -60,6 +61,7 @@ func TestShortOutageDoesNotLoseTheLease(t *testing.T) {
 }
 
 func TestLossIsReportedBeforeTheFirstKeyExpires(t *testing.T) {
+	t.Parallel()
 	for name, sever := range severed {
 		for _, after := range []time.Duration{100 * time.Millisecond, 2950 * time.Millisecond, 3 * time.Second, 10 * time.Second} {
 			t.Run(fmt.Sprintf("%s after %v", name, after), func(t *testing.T) {

@@ -200,6 +200,7 @@ func TestReleaseBetweenTheFailedTryAndTheSubscriptionIsNotMissed(t *testing.T) {
 
 // A release is not missed at any moment, while the waiter's commands and subscriptions are in flight.
 func TestReleaseAtAnyMomentWakesTheWaiter(t *testing.T) {
+	t.Parallel()
 	inVirtualTime(t, func(t *testing.T, w world) {
 		const way = 10 * time.Millisecond
 		for after := time.Duration(0); after < 200*time.Millisecond; after += 3 * time.Millisecond {
@@ -301,6 +302,7 @@ func TestLockContinuesWhenTheNodesAreBack(t *testing.T) {
 }
 
 func TestFiftyContenders(t *testing.T) {
+	t.Parallel()
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		const n = contenders
 		var holders, acquired atomic.Int32

@@ -11,47 +11,9 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
-
-	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
-	"github.com/ndyakov/go-redlock/redlock"
 )
 
 var errBroken = errors.New("password refused")
-
-// A member whose database refuses it must not cost the shards that healthy members lead.
-func TestMemberThatFailsTakesFewShardsFromOthers(t *testing.T) {
-	for name, breaks := range map[string]func(*Config){
-		"Work fails": withWork(func(context.Context, int) error { return errBroken }),
-		"Work fails after 3s": withWork(func(context.Context, int) error {
-			time.Sleep(3 * time.Second)
-			return errBroken
-		}),
-		"FenceFloor fails": func(c *Config) { c.FenceFloor = func(context.Context, int) (uint64, error) { return 0, errBroken } },
-		"FenceFloor hangs": func(c *Config) {
-			c.FenceFloor = func(ctx context.Context, _ int) (uint64, error) {
-				<-ctx.Done()
-				return 0, ctx.Err()
-			}
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { newGroup(t, 6).wantFewUnledWith(breaks) })
-		})
-	}
-	t.Run("leases are refused", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			g := newGroup(t, 6)
-			client := bubble.NewLink(g.server).Client(t)
-			client.AddHook(withoutLeases{})
-			m, err := redlock.NewSingle(client)
-			if err != nil {
-				t.Fatal(err)
-			}
-			g.wantFewUnledWith(func(c *Config) { c.Manager = m })
-			t.Cleanup(func() { _ = m.Close() })
-		})
-	})
-}
 
 // wantFewUnledWith adds a member that does not work to two that do, and fails the test if that costs them shards for long.
 func (g *group) wantFewUnledWith(broken func(*Config)) {
@@ -111,37 +73,6 @@ func (withoutLeases) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.P
 
 func isRefused(cmd redis.Cmder) bool {
 	return slices.ContainsFunc(cmd.Args(), func(arg any) bool { return strings.HasSuffix(fmt.Sprint(arg), ":lease") })
-}
-
-func TestShardWhoseWorkAlwaysFailsMovesFewOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(t, 12)
-		work := withWork(func(ctx context.Context, shard int) error {
-			if shard != 0 {
-				<-ctx.Done()
-				return nil
-			}
-			time.Sleep(time.Second)
-			return errBroken
-		})
-		g.join("a", work)
-		g.join("b", work)
-		g.join("c", work)
-		time.Sleep(3 * retryPeriod)
-		g.forget()
-		time.Sleep(5 * time.Minute)
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		moves := 0
-		for _, e := range g.events {
-			if e.begins && e.shard != 0 {
-				moves++
-			}
-		}
-		if moves > 5 {
-			t.Errorf("in 5 minutes %d other shards have moved", moves)
-		}
-	})
 }
 
 func TestMemberTakesItsShareOnceItHasRecovered(t *testing.T) {

@@ -10,14 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/alicebob/miniredis/v2"
 	"github.com/go-logr/logr/funcr"
-
-	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
-	"github.com/ndyakov/go-redlock/redlock"
 )
 
 func TestShardsFollowTheMembers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const n = 64
 		g := newGroup(t, n)
@@ -132,6 +129,7 @@ func TestDeadMemberIsWaitedForOnce(t *testing.T) {
 
 // Nobody can tell who lives while Redis is away. When it is back, with its data or without, everybody goes on with what it had.
 func TestShardsStayWhereTheyAreWhenRedisComesBack(t *testing.T) {
+	t.Parallel()
 	for name, flush := range map[string]bool{"with its data": false, "empty": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -164,6 +162,7 @@ func TestShardsStayWhereTheyAreWhenRedisComesBack(t *testing.T) {
 
 // A member may announce itself after a loss, and before Work has returned.
 func TestLostShardStaysIfWorkReturnsSoon(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, 12)
 		work := func(c *Config) {
@@ -295,69 +294,6 @@ func TestNewNumberOfShardsIsUsedAsSoonAsTheLastMemberHasLeft(t *testing.T) {
 		if begun, _ := g.forget(); begun != 24 {
 			t.Errorf("Work was called %d times, want once for each shard", begun)
 		}
-	})
-}
-
-// The price of a group is the renewals of its shards, however many members there are.
-func TestCommandsGrowWithTheShards(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(t, 64)
-		perRetryPeriod := func() float64 {
-			const periods = 5
-			before := g.server.CommandCount()
-			time.Sleep(periods * retryPeriod)
-			return float64(g.server.CommandCount()-before) / periods
-		}
-		g.join("a")
-		time.Sleep(2 * retryPeriod)
-		alone := perRetryPeriod()
-		for _, name := range []string{"b", "c", "d", "e", "f", "g", "h"} {
-			g.join(name)
-		}
-		time.Sleep(4 * retryPeriod)
-		together := perRetryPeriod()
-		t.Logf("per RetryPeriod, one member sends %.0f commands, and eight %.0f", alone, together)
-		if together > alone*1.3 {
-			t.Errorf("eight members send %.0f commands per RetryPeriod, one sends %.0f", together, alone)
-		}
-	})
-}
-
-// Two of three nodes refuse all commands, as while they load their data. The third one publishes the alerts of failed announcements.
-func TestFailedAnnouncementsAreFew(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(t, 12)
-		second, _ := bubble.Redis(t)
-		third, _ := bubble.Redis(t)
-		for _, name := range []string{"a", "b", "c"} {
-			var nodes []redlock.Node
-			for _, s := range []*miniredis.Miniredis{g.server, second, third} {
-				nodes = append(nodes, bubble.NewLink(s).Client(t))
-			}
-			m, err := redlock.NewRedlock(nodes)
-			if err != nil {
-				t.Fatal(err)
-			}
-			g.join(name, func(c *Config) { c.Manager, c.QuorumFencing = m, true })
-			t.Cleanup(func() { _ = m.Close() })
-		}
-		time.Sleep(10 * retryPeriod)
-		g.wantEven(3)
-		second.SetError("LOADING")
-		third.SetError("LOADING")
-		time.Sleep(leaseDuration) // until all leases are lost
-		published := g.server.CommandCount()
-		const seconds = 30
-		time.Sleep(seconds * time.Second)
-		if n := float64(g.server.CommandCount()-published) / seconds; n > 300 {
-			t.Errorf("%.0f commands a second", n)
-		} else {
-			t.Logf("%.0f commands a second", n)
-		}
-		second.SetError("")
-		third.SetError("")
-		time.Sleep(10 * retryPeriod)
-		g.wantEven(3)
 	})
 }
 

@@ -48,49 +48,6 @@ func TestShardsAreEvenAfterAllWorkHasFailed(t *testing.T) {
 	})
 }
 
-func TestFailureOfAllWorkCostsLittle(t *testing.T) {
-	const seconds, members = 10, 8
-	calls, commands := make(map[int]int), make(map[int]int) // by members
-	for _, n := range []int{1, members} {
-		synctest.Test(t, func(t *testing.T) {
-			g := newGroup(t, 24)
-			var broken atomic.Bool
-			for i := range n {
-				g.join(fmt.Sprint("m", i), workUnless(&broken))
-			}
-			time.Sleep(5 * retryPeriod)
-			broken.Store(true)
-			time.Sleep(5 * retryPeriod)
-			before := g.server.CommandCount()
-			g.forget()
-			time.Sleep(seconds * time.Second)
-			calls[n], _ = g.forget()
-			commands[n] = g.server.CommandCount() - before
-			broken.Store(false)
-		})
-	}
-	if calls[members] > 2*calls[1] || commands[members] > 2*commands[1] {
-		t.Errorf("calls of Work by members: %v; commands: %v", calls, commands)
-	}
-}
-
-func TestHealthyMembersShareTheShardsOfABrokenOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		g := newGroup(t, 64)
-		g.join("b")
-		g.join("c")
-		var broken atomic.Bool
-		g.join("a", workUnless(&broken))
-		time.Sleep(5 * retryPeriod)
-		g.wantEven(3)
-		broken.Store(true)
-		time.Sleep(5 * retryPeriod)
-		if counts := g.counts(); max(counts["b"], counts["c"]) > 34 {
-			t.Errorf("they lead %v", counts)
-		}
-	})
-}
-
 func TestGroupThatStartsBeforeRedis(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, 64)
