@@ -20,6 +20,7 @@ RACE := -race -vet=off -shuffle=on -timeout 9m -p 2
 TESTFLAGS ?=
 SEEDS     ?= 1000
 PLANS     ?= 8
+MORE      ?= 1
 BENCH     ?= .
 BENCHTIME ?= 1s
 COUNT     ?= 1
@@ -41,6 +42,7 @@ test: redis-server c-compiler ## the quick tests of every package, with the race
 .PHONY: test-long
 test-long: redis-server c-compiler prometheus sqlite3 interpreters ## the tests with the build tag long, which need other programs or much time
 	@GO="$(GO)" hack/test-long.sh $(RACE) $(TESTFLAGS)
+	$(GO) test $(RACE) $(TESTFLAGS) ./test/sim -first 5 -seeds 36
 
 .PHONY: test-all
 test-all: test test-long ## both
@@ -93,11 +95,11 @@ fmt: ## format the sources
 
 .PHONY: sim
 sim: ## simulate SEEDS plans of faults in virtual time (SEEDS=1000), or replay one with its timeline (SEED=n)
-	$(GO) test ./test/sim -count=1 -timeout $(LONG) $(if $(SEED),-seed $(SEED) -v,-seeds $(SEEDS))
+	$(GO) test ./test/sim -vet=off -count=1 -timeout $(LONG) $(if $(SEED),-seed $(SEED) -v,-seeds $(SEEDS)) $(TESTFLAGS)
 
 .PHONY: model
-model: ## visit every state of a small Redlock, with one fault more than the tests allow
-	$(GO) test ./test/model -run 'TestModel$$' -count=1 -timeout $(LONG) -v -more 1
+model: ## visit every state of a small Redlock, with MORE faults than the tests allow (MORE=1)
+	$(GO) test -tags long ./test/model -vet=off -count=1 -timeout $(LONG) -v -more $(MORE) $(TESTFLAGS)
 
 .PHONY: mutants
 mutants: redis-server ## break the library in one place at a time, and check that the tests find it
@@ -105,7 +107,7 @@ mutants: redis-server ## break the library in one place at a time, and check tha
 
 .PHONY: chaos
 chaos: redis-server c-compiler ## kill, freeze, throttle and disconnect real processes, with clocks that jump, also on Cluster and Sentinel (PLANS=8, or SEED=n); Linux
-	$(GO) test -tags chaos -race ./test/chaos -count=1 -timeout $(LONG) $(if $(SEED),-seed $(SEED) -v,-seeds $(PLANS)) $(TESTFLAGS)
+	$(GO) test -tags chaos -race -vet=off ./test/chaos -count=1 -timeout $(LONG) $(if $(SEED),-seed $(SEED) -v,-seeds $(PLANS)) $(TESTFLAGS)
 
 .PHONY: test-servers
 test-servers: redis-server c-compiler ## leases and elections on Redis 8 and Valkey 8; over TLS, on Cluster and Sentinel while they fail over, with unusual clients
@@ -113,7 +115,7 @@ test-servers: redis-server c-compiler ## leases and elections on Redis 8 and Val
 
 .PHONY: test-ui
 test-ui: redis-server chromium ## the page of redlock ui in a real browser
-	$(GO) -C hack/ui test -count=1 $(TESTFLAGS) ./...
+	$(GO) -C hack/ui test -vet=off -count=1 $(TESTFLAGS) ./...
 
 .PHONY: ui-screenshots
 ui-screenshots: redis-server chromium ## take the screenshots in docs/ui, after nine minutes of history
@@ -135,9 +137,11 @@ test-kind-offline: ## the same without a container registry: builds the nodes to
 test-kind-processes: redis-server c-compiler ## the same scenarios with processes and a real kube-apiserver
 	@GO="$(GO)" SUITE=kind hack/test-envtest.sh $(TESTFLAGS)
 
+BENCHED = $(sort $(dir $(shell grep -rl --include='*_test.go' --exclude-dir=hack '^func Benchmark' .)))
+
 .PHONY: bench
 bench: redis-server ## run the benchmarks (BENCH=regexp BENCHTIME=1s COUNT=1)
-	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem -benchtime $(BENCHTIME) -count $(COUNT) -p 1 ./...
+	$(GO) test -vet=off -run '^$$' -bench '$(BENCH)' -benchmem -benchtime $(BENCHTIME) -count $(COUNT) -p 1 $(BENCHED)
 
 .PHONY: bench-smoke
 bench-smoke: ## run every benchmark once
@@ -153,8 +157,8 @@ bench-peers-check: redis-server ## the same in three minutes; fails when a limit
 
 # Not with the race detector: it finds one in a peer.
 .PHONY: bench-peers-test
-bench-peers-test: redis-server ## vet and test these benchmarks
-	cd hack/bench && $(GO) vet ./... && $(GO) test -shuffle=on $(TESTFLAGS) ./...
+bench-peers-test: redis-server ## test these benchmarks
+	cd hack/bench && $(GO) test -vet=off -shuffle=on $(TESTFLAGS) ./...
 
 .PHONY: demo
 demo: ## replicas compete on an embedded Redis, the leader is stopped, then killed
@@ -173,7 +177,7 @@ demo-shards: ## replicas share the objects of a controller, one is killed, anoth
 	$(GO) run ./examples/sharded-controller
 
 .PHONY: ci
-ci: lint test-all bench-smoke demo demo-redis ## what a pull request must pass
+ci: lint test-all test-envtest test-ui bench-smoke demo demo-redis ## what a pull request must pass
 
 .PHONY: release-check
 release-check: ## check the committed sources before a tag (STRICT=1: like the release workflow)

@@ -12,6 +12,5 @@ if [ "$suite" = kind ]; then more=(kube-controller-manager); fi # which makes th
 KUBEBUILDER_ASSETS=$(hack/envtest/build.sh "${more[@]}" | tail -n 1)
 export KUBEBUILDER_ASSETS REDISTEST_REQUIRED=1
 cd "test/$suite" # test/kind is a module of its own
-"$GO" vet -tags "$suite" .
 # Measurements run alone. The other tests mostly wait, so many can run at the same time.
-exec "$GO" test -tags "$suite" -race -count=1 -timeout 15m -parallel 6 -v "$@" .
+exec "$GO" test -tags "$suite" -race -vet=off -count=1 -timeout 15m -parallel 6 -v "$@" .

@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
-# Runs the tests of leases and elections with Redis 8 and Valkey 8.1; make test runs them with the redis-server on the PATH. Runs
-# test/servers (TLS, and failovers of Redis Cluster, Sentinel and Redlock) and test/clients (unusual clients) with all three.
-# Prints a table of the tests, and the effects of the failovers. Arguments go to `go test`.
+# Tests with other servers. PARTS chooses among these, and arguments go to `go test`:
+#   packages   the tests of leases and elections, with Redis 8 and Valkey 8.1
+#   failovers  test/servers (TLS, Cluster, Sentinel, Redlock) and test/clients, with both and the redis-server on the PATH
 set -euo pipefail
 cd "$(dirname "$0")/.."
 GO=${GO:-go}
-suites=(./redlock ./resourcelock ./election ./test/acl)
 
 hack/ensure-redis.sh
 servers=$(hack/servers.sh)
@@ -14,22 +13,35 @@ valkey=$(sed -n 's/^VALKEY_SERVER=//p' <<<"$servers")
 unset REDIS_SERVER VALKEY_SERVER REDIS_ADDR REDLOCK_REDIS_ADDRS
 export REDISTEST_REQUIRED=1
 
-tmp=$(mktemp -d)
-trap 'rm -rf "$tmp"' EXIT
-suite() { "$GO" test -json -count=1 -timeout 9m -p 2 "$@" "${suites[@]}"; }
-failovers() { "$GO" test -json -count=1 -timeout 9m -tags servers -race -parallel 6 -p 1 "$@" ./test/servers ./test/clients; }
+events=$(mktemp)
+trap 'rm -f "$events"' EXIT
+format=standard-quiet
+if [[ " $* " = *" -json "* ]]; then format=standard-json; fi
 
-"$GO" vet -race -tags servers ./test/servers ./test/clients
-# Failures are in the output, which tally reads.
-{
-	REDIS_SERVER=$redis suite "$@" | tee "$tmp/first" || true
-	# Many tests have no server; those that started one the first time are enough for the other.
-	tests=$(sed -n 's/.*"Test":"\([^"/]*\).*"Output":".*: started .* at 127.*/\1/p' "$tmp/first" | sort -u | paste -sd '|')
-	VALKEY_SERVER=$valkey suite -run "^($tests)\$" "$@" || true
-	failovers "$@" || true
-	REDIS_SERVER=$redis failovers "$@" || true
-	VALKEY_SERVER=$valkey failovers "$@" || true
-} | "$GO" run ./hack/tally -servers | tee "$tmp/table"
-for server in "Redis 8" "Valkey 8"; do
-	grep -q "^| $server\." "$tmp/table" || { echo "no test ran on $server" >&2; exit 1; }
+# on SERVER ARGUMENT...: runs go test, and fails unless a test has logged the start of such a server.
+on() {
+	"$GO" tool -modfile=hack/tools/go.mod gotestsum --format "$format" --jsonfile "$events" -- -vet=off -count=1 -timeout 9m "${@:2}"
+	grep -q ": started $1" "$events" || { echo "no test ran on $1" >&2; exit 1; }
+}
+
+packages() {
+	set -- -tags long -p 2 "$@" ./redlock/... ./resourcelock ./election ./test/acl
+	# This is also the one run without the race detector, in which the tests with many clients have their full size.
+	REDIS_SERVER=$redis on "Redis 8" "$@"
+	tests=$(sed -n 's/.*"Test":"\([^"/]*\).*"Output":".*: started .* at 127.*/\1/p' "$events" | sort -u | paste -sd '|' -)
+	VALKEY_SERVER=$valkey on "Valkey 8" -run "^($tests)\$" "$@" # only those that start a server
+}
+
+failovers() {
+	set -- -tags servers -race -parallel 6 -p 1 "$@" ./test/servers ./test/clients
+	on "" "$@"
+	REDIS_SERVER=$redis on "Redis 8" "$@"
+	VALKEY_SERVER=$valkey on "Valkey 8" "$@"
+}
+
+for part in ${PARTS:-packages failovers}; do
+	case $part in
+	packages | failovers) "$part" "$@" ;;
+	*) echo "PARTS has $part: want packages or failovers" >&2; exit 1 ;;
+	esac
 done

@@ -23,6 +23,7 @@ jobs:
           - make chaos PLANS=200
           - make test-servers
           - make test-kind
+          - make bench-peers-test bench-peers-check
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
@@ -61,5 +62,5 @@ jobs:
       - run: brew install redis
         if: runner.os == 'macOS'
       - run: go vet ./...
-      - run: go test -timeout 30m $(go list ./... | grep -v /test/monitoring) # tests that start a redis-server are skipped on Windows
+      - run: go test -timeout 30m -tags long $(go list -tags long ./... | grep -v /test/monitoring) # tests that start a redis-server are skipped on Windows
       - run: for module in examples/*/go.mod integrations/*/go.mod; do go -C "$(dirname "$module")" test -timeout 10m ./...; done
