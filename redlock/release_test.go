@@ -151,6 +151,7 @@ func TestLateCommandsDoNotTouchTheNextHoldersLease(t *testing.T) {
 		renewed := us.NewLock("renewed", redlock.WithAutoRenew(3*time.Second))
 		must(t, plain.TryLock(t.Context()))
 		must(t, renewed.TryLock(t.Context()))
+		must(t, renewed.Extend(t.Context(), cfg.Expiry)) // a late renewal runs only if the servers know its script
 		time.Sleep(time.Second)
 		us.each(func(l *bubble.Link) { l.Hold(bubble.ToServer) }) // renewals wait on the way
 		time.Sleep(10 * time.Second)

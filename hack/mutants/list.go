@@ -26,7 +26,7 @@ var mutants = []mutant{
 	{"renewal without comparing the token", "redlock.TestLateCommandsDoNotTouchTheNextHoldersLease", scripts + "renew.lua", []string{
 		"if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end",
 		"if not held then return 0 end"}},
-	{"renewal recreates what is gone", "redlock.TestNextRenewalReportsADeletedKey", scripts + "renew.lua", []string{
+	{"renewal recreates what is gone", "redlock.TestHealingRestoresTheQuorumToken", scripts + "renew.lua", []string{
 		"if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end",
 		"if not held then redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2]) return 1 end"}},
 	{"metadata is replaced in another client's lease", "redlock.TestSetMetadataDoesNotTouchAnotherHoldersLease", scripts + "metadata.lua", []string{
@@ -43,7 +43,7 @@ var mutants = []mutant{
 	{"a lease is held after its validity", "redlock.TestLeaseIsNotHeldAfterItsValidity", "redlock/term.go", []string{
 		"	if t.until.Until() <= 0 {\n		return false\n	}\n	t.state = held\n",
 		"	t.state = held\n"}},
-	{"renewal counted from the answers", "test/sim.TestPlans", "redlock/renew.go", []string{
+	{"renewal counted from the answers", "redlock.TestValidityCountsFromTheFirstCommand", "redlock/renew.go", []string{
 		"	if !t.extendValidity(a.from, l.m.Validity(a.ttl)) {",
 		"	if !t.extendValidity(boottime.Now(), l.m.Validity(a.ttl)) {"}},
 	{"renewal bounded by the new deadline", "redlock.TestRenewalInFlightIsBoundedByTheOldValidity", "redlock/renew.go", []string{
@@ -61,7 +61,7 @@ var mutants = []mutant{
 	{"a majority that does not have the lease is no loss", "redlock.TestNextRenewalReportsADeletedKey", "redlock/renew.go", []string{
 		"	case quorum.Refused:\n		return t.l.loseByRenewal(t, r)\n	case quorum.Unknown:",
 		"	case quorum.Refused, quorum.Unknown:"}},
-	{"a loss is not reported at the end of the validity", "redlock.TestLeaseWithoutRenewalEnds", "redlock/term.go", []string{
+	{"a loss is not reported at the end of the validity", "redlock.TestSlowLoggerDelaysNoOtherLoss", "redlock/term.go", []string{
 		"	at, slack := t.until.Mono(), time.Duration(0)\n",
 		"	at, slack := t.until.Mono().Add(MaxExpiry), time.Duration(0)\n"}},
 	{"a suspend is not noticed", "redlock/internal/schedule.TestScheduleWakesAllLeasesAfterASuspend", "redlock/internal/schedule/schedule.go", []string{
@@ -112,7 +112,7 @@ var mutants = []mutant{
 	{"the agreed fence need not be stored by a majority", "redlock.TestNodesThatFailBetweenThePhases", "redlock/acquire.go", []string{
 		"		v, err = l.agree(ctx, a)\n",
 		"		_, err = l.agree(ctx, a)\n"}},
-	{"the agreed fence is not counted up", "redlock.TestQuorumTokenExceedsTheMajority", scripts + "agree.lua", []string{
+	{"the agreed fence is not counted up", "redlock.TestTokenOfTheSecondRoundReplacesTheFirst", scripts + "agree.lua", []string{
 		"redis.call('SET', KEYS[2], ARGV[2])\n",
 		""}},
 	{"the agreed fence exceeds one node's only", "redlock.TestQuorumTokenExceedsTheMajority", "redlock/grant.go", []string{
