@@ -89,8 +89,12 @@ func openEtcd(s Settings) (Candidate, error) {
 
 func (c etcdCandidate) Lead(ctx context.Context, name string, work Work) error {
 	e := concurrency.NewElection(c.session, name)
-	if err := e.Campaign(ctx, rand.Text()); err != nil {
-		return err
+	for e.Campaign(ctx, rand.Text()) != nil { // a busy etcd fails requests; the other contenders try again by themselves
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(100 * time.Millisecond):
+		}
 	}
 	work(func() bool { return c.session.Ctx().Err() == nil })
 	return e.Resign(ctx)

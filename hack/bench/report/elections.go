@@ -15,6 +15,7 @@ var electionRows = []group{
 	{"the servers' CPU per second", "elections-led", "servers' CPU per second"},
 	{"memory each, with the caller's goroutine", "elections-led", "memory"},
 	{"all begun after", "elections-led", "all begun after"},
+	{"terms not begun", "elections-led", "not begun"},
 	{"terms lost", "elections-led", "lost"},
 	{"handover p50, 3 candidates", "elections-handover-3", "p50"},
 	{"handover p50, 100 candidates", "elections-handover-100", "p50"},

@@ -86,7 +86,7 @@ func (c *child) fail(err error) error {
 
 func (c *child) end() error {
 	_ = c.stdin.Close()
-	kill := time.AfterFunc(grace, func() { _ = c.cmd.Process.Kill() })
+	kill := time.AfterFunc(c.task.Bound+grace, func() { _ = c.cmd.Process.Kill() }) // many leaders take long to resign
 	defer kill.Stop()
 	return c.cmd.Wait()
 }
