@@ -73,7 +73,13 @@ func (c lockCandidate) Lead(ctx context.Context, name string, work Work) error {
 }
 
 // etcdCandidate has one session, and so one lease, for all its elections.
-type etcdCandidate struct{ session *concurrency.Session }
+type etcdCandidate struct {
+	session   *concurrency.Session
+	campaigns chan struct{}
+}
+
+// etcdCampaigns bounds the campaigns in flight: a busy etcd fails many of 10 000 at once.
+const etcdCampaigns = 500
 
 func openEtcd(s Settings) (Candidate, error) {
 	client, err := clientv3.New(clientv3.Config{Endpoints: s.Addrs})
@@ -84,17 +90,16 @@ func openEtcd(s Settings) (Candidate, error) {
 	if err != nil {
 		return nil, errors.Join(err, client.Close())
 	}
-	return etcdCandidate{session}, nil
+	return etcdCandidate{session, make(chan struct{}, etcdCampaigns)}, nil
 }
 
 func (c etcdCandidate) Lead(ctx context.Context, name string, work Work) error {
 	e := concurrency.NewElection(c.session, name)
-	for e.Campaign(ctx, rand.Text()) != nil { // a busy etcd fails requests; the other contenders try again by themselves
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(100 * time.Millisecond):
-		}
+	c.campaigns <- struct{}{} // those ahead end with the same context
+	err := e.Campaign(ctx, rand.Text())
+	<-c.campaigns
+	if err != nil {
+		return err
 	}
 	work(func() bool { return c.session.Ctx().Err() == nil })
 	return e.Resign(ctx)
