@@ -69,8 +69,8 @@ func New(cfg Config) (*Lock, error) {
 			return nil, fmt.Errorf("resourcelock: Config.%w", err)
 		}
 	}
-	l := &Lock{cfg: cfg, keys: keys, transitions: -1, changed: make(chan struct{})}
-	l.contexts = make(map[*context.CancelCauseFunc]struct{})
+	l := &Lock{cfg: cfg, keys: keys, transitions: -1}
+	l.contexts = make(map[*context.CancelCauseFunc]error)
 	l.log = cfg.Logger.WithValues("lease", l.Describe(), "identity", cfg.Identity)
 	return l, nil
 }

@@ -2,7 +2,6 @@ package resourcelock
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -24,15 +23,14 @@ type Lock struct {
 	keys record.Keys
 	log  logr.Logger
 
-	mu          sync.Mutex // never held across the network
-	term        *term      // the current one, or a lost one in which the elector has not stopped leading yet
-	changed     chan struct{}
-	contexts    map[*context.CancelCauseFunc]struct{}
-	maxEpoch    uint64          // of all observed terms
-	transitions int             // the last observed LeaderTransitions; -1 before the first term
-	reported    *observation    // returned by the last Get
-	reportedTo  <-chan struct{} // Done of the context of that Get: an elector uses one context until it leads
-	pausedUntil time.Time       // this candidate does not acquire the lease before
+	mu          sync.Mutex                         // never held across the network
+	term        *term                              // the current one, or a lost one in which the elector has not stopped leading yet
+	contexts    map[*context.CancelCauseFunc]error // with the cause that each survives, if any
+	maxEpoch    uint64                             // of all observed terms
+	transitions int                                // the last observed LeaderTransitions; -1 before the first term
+	reported    *observation                       // returned by the last Get
+	reportedTo  <-chan struct{}                    // Done of the context of that Get: an elector uses one context until it leads
+	pausedUntil time.Time                          // this candidate does not acquire the lease before
 }
 
 var _ rl.Interface = (*Lock)(nil)
@@ -81,81 +79,6 @@ func (l *Lock) Lost() <-chan struct{} {
 	return make(chan struct{})
 }
 
-// Context returns a copy of parent for one LeaderElector.Run. It is cancelled
-//   - with the cause redlock.ErrLockLost when the lease is lost, so that the elector stops leading at once, and not at its
-//     RenewDeadline;
-//   - with the cause ErrSteppedDown when the leader was asked to step down, so that an elector with ReleaseOnCancel hands over;
-//   - with the cause redlock.ErrNotHeld before the lease is released. client-go may release it while the work is still running.
-//
-// A lease that the elector has acquired without leading, as in a MultiLock that lacks the other one, does not cancel it.
-//
-// The CancelFunc releases the resources of the context.
-func (l *Lock) Context(parent context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(parent)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if t := l.term; t != nil && t.led && !t.held() {
-		cancel(redlock.ErrLockLost)
-		return ctx, func() {}
-	}
-	l.contexts[&cancel] = struct{}{}
-	return ctx, func() {
-		l.mu.Lock()
-		delete(l.contexts, &cancel)
-		l.mu.Unlock()
-		cancel(context.Canceled)
-	}
-}
-
-// BaseContext is for manager.Options.BaseContext of controller-runtime: it ends the contexts of all Runnables as soon as the
-// lease of a leader is lost, those of reconcilers, webhooks, probes and metrics included. Otherwise the manager first waits for
-// the Runnables that do not need leader election, for GracefulShutdownTimeout at most. Runnables should return nil when their
-// context ends: the manager's Start returns the first error.
-func (l *Lock) BaseContext() context.Context {
-	base, end := context.WithCancelCause(context.Background())
-	l.endWithTerm(base, end)
-	return base
-}
-
-// endWithTerm calls end when the lease is lost or released. After a request to step down it is kept until the work has ended.
-func (l *Lock) endWithTerm(base context.Context, end context.CancelCauseFunc) {
-	term, _ := l.Context(base)
-	context.AfterFunc(term, func() {
-		if cause := context.Cause(term); errors.Is(cause, ErrSteppedDown) {
-			l.endWithTerm(base, end)
-		} else {
-			end(cause)
-		}
-	})
-}
-
-// Start implements a controller-runtime Runnable: after mgr.Add(lock) the manager stops as soon as the lease of a leader is
-// lost. Start returns redlock.ErrLockLost then, ErrSteppedDown when the leader was asked to step down, and nil when ctx ends.
-func (l *Lock) Start(ctx context.Context) error {
-	for {
-		t, changed := l.ledTerm()
-		var lost, requested <-chan struct{}
-		if t != nil {
-			lost, requested = t.lock.Lost(), t.lock.ReleaseRequested()
-		}
-		select {
-		case <-lost:
-			return l.wrap("leading", redlock.ErrLockLost)
-		case <-requested:
-			return l.wrap("leading", ErrSteppedDown)
-		case <-changed:
-		case <-ctx.Done():
-			if cause := context.Cause(ctx); errors.Is(cause, redlock.ErrLockLost) { // by BaseContext
-				return l.wrap("leading", cause)
-			}
-			return nil
-		}
-	}
-}
-
-// NeedLeaderElection returns false: a manager starts the lock whether or not it leads.
-func (l *Lock) NeedLeaderElection() bool { return false }
-
 // The events that client-go records.
 const (
 	becameLeader   = "became leader"
@@ -169,7 +92,7 @@ func (l *Lock) RecordEvent(s string) {
 	case becameLeader:
 		l.noteLeading()
 	case stoppedLeading:
-		l.endTerm(l.currentTerm())
+		l.endTerm(l.currentTerm(), redlock.ErrLockLost)
 	}
 	if l.cfg.EventRecorder == nil {
 		return

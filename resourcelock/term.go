@@ -66,24 +66,14 @@ func (l *Lock) noteLeading() {
 		}
 	})
 	t.led, t.unwatch = true, func() { stop(); cancel() }
-	l.signalTermChange()
 }
 
-// ledTerm returns the current term if the elector has reported that it leads, and nil otherwise. changed is closed when that
-// may have changed.
-func (l *Lock) ledTerm() (t *term, changed <-chan struct{}) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.term != nil && l.term.led {
-		t = l.term
-	}
-	return t, l.changed
-}
-
-func (l *Lock) noteRenewal(t *term, ttl time.Duration) {
+// noteRenewal notes a renewal of t, and reports whether the elector leads.
+func (l *Lock) noteRenewal(t *term, ttl time.Duration) (led bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	t.renewedAt, t.ttl = time.Now(), ttl
+	return t.led
 }
 
 // onLost cancels the contexts of the work when the lease of t is lost.
@@ -91,22 +81,6 @@ func (l *Lock) onLost(t *term) {
 	if l.cancelContexts(t, redlock.ErrLockLost) {
 		l.info("Lost the lease", "epoch", t.lock.FencingToken(), "reason", t.lock.Err().Error())
 	}
-}
-
-// cancelContexts cancels all contexts that Context has returned. It returns false, and does nothing, if t is not the current term.
-func (l *Lock) cancelContexts(t *term, cause error) bool {
-	l.mu.Lock()
-	if l.term != t {
-		l.mu.Unlock()
-		return false
-	}
-	contexts := l.contexts
-	l.contexts = make(map[*context.CancelCauseFunc]struct{})
-	l.mu.Unlock()
-	for cancel := range contexts {
-		(*cancel)(cause)
-	}
-	return true
 }
 
 // maxLogDelay is how long the elector waits for the logger.
@@ -128,8 +102,8 @@ func (l *Lock) info(message string, values ...any) {
 	}
 }
 
-// endTerm ends t, which may be nil. If the lease was not released, it expires.
-func (l *Lock) endTerm(t *term) {
+// endTerm ends t, which may be nil, and its work. If the lease was not released, it expires.
+func (l *Lock) endTerm(t *term, cause error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if t == nil || l.term != t {
@@ -138,7 +112,7 @@ func (l *Lock) endTerm(t *term) {
 	l.term = nil
 	if t.led {
 		t.unwatch()
-		l.signalTermChange()
+		l.cancelContextsLocked(cause)
 	}
 }
 
@@ -154,7 +128,7 @@ func (l *Lock) canBeginTerm() error {
 	paused := time.Now().Before(l.pausedUntil)
 	l.mu.Unlock()
 	if abandoned {
-		l.endTerm(t)
+		l.endTerm(t, redlock.ErrLockLost)
 	}
 	switch {
 	case t != nil && !abandoned:
@@ -176,10 +150,4 @@ func (l *Lock) pauseAfterStepDown(t *term) {
 		l.pausedUntil = time.Now().Add(t.ttl / 3)
 	default:
 	}
-}
-
-// signalTermChange wakes Start, which waits for another term that is led. The caller holds l.mu.
-func (l *Lock) signalTermChange() {
-	close(l.changed)
-	l.changed = make(chan struct{})
 }

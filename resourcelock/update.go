@@ -117,10 +117,10 @@ func (l *Lock) renew(ctx context.Context, t *term, ler rl.LeaderElectionRecord) 
 	if err := t.lock.Extend(ctx, ttl); err != nil {
 		return l.wrap("renewing", err)
 	}
-	l.noteRenewal(t, ttl)
+	led := l.noteRenewal(t, ttl)
 	select {
 	case <-t.lock.ReleaseRequested():
-		if led, _ := l.ledTerm(); led == t && l.cancelContexts(t, ErrSteppedDown) {
+		if led && l.cancelContexts(t, ErrSteppedDown) {
 			l.info("Asked to step down", "epoch", t.lock.FencingToken())
 		}
 	default:
@@ -145,7 +145,7 @@ func (l *Lock) release(ctx context.Context) error {
 	l.cancelContexts(t, redlock.ErrNotHeld) // before others can lead
 	err := t.unlock(ctx)
 	l.pauseAfterStepDown(t)
-	l.endTerm(t)
+	l.endTerm(t, redlock.ErrNotHeld)
 	if errors.Is(err, redlock.ErrLockLost) || errors.Is(err, redlock.ErrInconclusive) || errors.Is(err, redlock.ErrClosed) {
 		return l.wrap("releasing", err)
 	}

@@ -1,0 +1,83 @@
+package resourcelock
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// Context returns a copy of parent for one LeaderElector.Run. It is cancelled
+//   - with the cause redlock.ErrLockLost when the lease is lost, so that the elector stops leading at once, and not at its
+//     RenewDeadline; and when the elector stops leading without a release;
+//   - with the cause ErrSteppedDown when the leader was asked to step down, so that an elector with ReleaseOnCancel hands over;
+//   - with the cause redlock.ErrNotHeld before the lease is released. client-go may release it while the work is still running.
+//
+// A lease that the elector has acquired without leading, as in a MultiLock that lacks the other one, does not cancel it.
+//
+// The CancelFunc releases the resources of the context.
+func (l *Lock) Context(parent context.Context) (context.Context, context.CancelFunc) {
+	return l.newContext(parent, nil)
+}
+
+// BaseContext is for manager.Options.BaseContext of controller-runtime: it ends the contexts of all Runnables as soon as the
+// lease of a leader is lost, those of reconcilers, webhooks, probes and metrics included. Otherwise the manager first waits for
+// the Runnables that do not need leader election, for GracefulShutdownTimeout at most. Runnables should return nil when their
+// context ends: the manager's Start returns the first error.
+func (l *Lock) BaseContext() context.Context {
+	base, _ := l.newContext(context.Background(), ErrSteppedDown) // the manager then stops its Runnables in order
+	return base
+}
+
+// Start implements a controller-runtime Runnable: after mgr.Add(lock) the manager stops as soon as the lease of a leader is
+// lost. Start returns redlock.ErrLockLost then, ErrSteppedDown when the leader was asked to step down, and nil when ctx ends.
+func (l *Lock) Start(ctx context.Context) error {
+	ctx, cancel := l.newContext(ctx, redlock.ErrNotHeld)
+	defer cancel()
+	<-ctx.Done()
+	if cause := context.Cause(ctx); errors.Is(cause, redlock.ErrLockLost) || errors.Is(cause, ErrSteppedDown) {
+		return l.wrap("leading", cause)
+	}
+	return nil
+}
+
+// NeedLeaderElection returns false: a manager starts the lock whether or not it leads.
+func (l *Lock) NeedLeaderElection() bool { return false }
+
+// newContext returns a copy of parent that cancelContexts ends, for every cause but the one that it survives.
+func (l *Lock) newContext(parent context.Context, survives error) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(parent)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if t := l.term; t != nil && t.led && !t.held() {
+		cancel(redlock.ErrLockLost)
+		return ctx, func() {}
+	}
+	l.contexts[&cancel] = survives
+	return ctx, func() {
+		l.mu.Lock()
+		delete(l.contexts, &cancel)
+		l.mu.Unlock()
+		cancel(context.Canceled)
+	}
+}
+
+// cancelContexts ends the work of t. It reports false, and does nothing, unless t is the current term.
+func (l *Lock) cancelContexts(t *term, cause error) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.term != t {
+		return false
+	}
+	l.cancelContextsLocked(cause)
+	return true
+}
+
+func (l *Lock) cancelContextsLocked(cause error) {
+	for cancel, survives := range l.contexts {
+		if cause != survives {
+			(*cancel)(cause)
+			delete(l.contexts, cancel)
+		}
+	}
+}
