@@ -16,6 +16,8 @@ forbid() {
 	status=1
 }
 forbid ./redlock 'k8s\.io|prometheus' "must not need Kubernetes or Prometheus"
+forbid ./redlock/internal/... "^$module/redlock$" "must not know Manager or Lock"
+forbid ./redlock/internal/quorum 'redis|^net$' "must do no I/O"
 forbid ./election "^$module/resourcelock" "must not depend on the other way to elect"
 forbid ./shards "^$module/resourcelock" "must not depend on the other way to elect"
 forbid ./election 'sigs\.k8s\.io/controller-runtime' "must not need controller-runtime"

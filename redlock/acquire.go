@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"math/rand/v2"
 	"sync"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
 // TryLock tries to acquire the lease, up to Config.Attempts times. Between two attempts it waits for Config.RetryDelay,
@@ -93,7 +94,7 @@ func (l *Lock) acquireOnce(ctx context.Context, askTTL bool, last error) error {
 	t := &term{l: l, lease: newLease(l, len(m.peers)), from: boottime.Now()} // before the first send
 	a := l.sendAcquisition(ctx, t, floor, askTTL)
 	v, err := a.collect(ctx, valid)
-	if err == nil && v.verdict() == granted && l.byAgreement() {
+	if err == nil && v.Verdict() == quorum.Granted && l.byAgreement() {
 		v, err = l.agree(ctx, a)
 	}
 	if err == nil {
@@ -103,7 +104,7 @@ func (l *Lock) acquireOnce(ctx context.Context, askTTL bool, last error) error {
 		m.undo(ctx, t.lease)
 		return interruptedError(l.key, err, last)
 	}
-	if v.verdict() == granted && l.hold(t, valid) {
+	if v.Verdict() == quorum.Granted && l.hold(t, valid) {
 		if log := m.cfg.Logger.V(1); log.Enabled() {
 			log.Info("Lease acquired", "key", l.key, "fencingToken", t.fence, "validity", valid)
 		}
@@ -118,14 +119,14 @@ func (l *Lock) acquireOnce(ctx context.Context, askTTL bool, last error) error {
 // rollBack undoes a lease that a majority did not grant, or not in time, and returns why. It waits for
 // the release on nodes that have answered and may have the key, because the result may correct their first answer.
 func (l *Lock) rollBack(ctx context.Context, ls *lease, v *votes) error {
-	late := v.verdict() == granted
-	checkType := l.opts.bare() && (!l.m.leaseKeys.has(l.key) || v.heldFor() == MaxTTL)
+	late := v.Verdict() == quorum.Granted
+	checkType := l.opts.bare() && (!l.m.leaseKeys.has(l.key) || v.HeldFor() == MaxTTL)
 	if checkType {
 		ls.ignoreRefusals() // a refused SET NX does not tell whether the key has another type
 	}
 	awaited := make(map[int]bool)
-	for i, n := range v.nodes {
-		if n.answered && ls.mayExist(i) {
+	for i, n := range v.Nodes {
+		if n.Answered && ls.mayExist(i) {
 			awaited[i] = true
 		}
 	}
@@ -140,8 +141,8 @@ func (l *Lock) rollBack(ctx context.Context, ls *lease, v *votes) error {
 		})
 	}
 	for i, p := range l.m.peers {
-		if v.nodes[i].denied && p.settler.hasEarlierPending(ls) {
-			v.nodes[i].err = errOwnLeftover
+		if v.Nodes[i].Denied && p.settler.hasEarlierPending(ls) {
+			v.Nodes[i].Err = errOwnLeftover
 		}
 	}
 	failure := v.error("acquire", l.key, ErrNotAcquired)
@@ -208,7 +209,7 @@ func isFinal(err error) bool {
 	}
 	bad := 0
 	for _, e := range q.NodeErrors {
-		if isPermanent(e) {
+		if transport.IsPermanent(e) {
 			bad++
 		}
 	}
@@ -228,7 +229,7 @@ func (l *Lock) collided(ctx context.Context, err error) bool {
 
 // collisionDelay returns the time until the next attempt after a number of collisions in a row.
 func (m *Manager) collisionDelay(collisions int) time.Duration {
-	return randomUpTo(min(m.cfg.RetryDelay, 5*time.Millisecond<<min(collisions, 10)))
+	return backoff.UpTo(min(m.cfg.RetryDelay, 5*time.Millisecond<<min(collisions, 10)))
 }
 
 // interruptedError reports that ctx or the Manager ended, and why the last attempt before that failed.
@@ -244,17 +245,7 @@ func interruptedError(key string, stop, last error) error {
 
 // retryDelay returns the time until the next attempt. It is random so that contenders that collided do not collide
 // again.
-func (m *Manager) retryDelay() time.Duration { return jittered(m.cfg.RetryDelay) }
-
-func jittered(d time.Duration) time.Duration {
-	if d > math.MaxInt64/2 {
-		return d // more would overflow
-	}
-	return d + randomUpTo(d/2)
-}
-
-// randomUpTo returns a random duration from 0 to d.
-func randomUpTo(d time.Duration) time.Duration { return rand.N(d + 1) }
+func (m *Manager) retryDelay() time.Duration { return backoff.Jittered(m.cfg.RetryDelay) }
 
 // sleep waits for d. It returns the error of ctx if ctx ends first, and ErrClosed if the Manager is closed first.
 func (m *Manager) sleep(ctx context.Context, d time.Duration) error {

@@ -4,6 +4,10 @@ import (
 	"context"
 	"strconv"
 	"time"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // byAgreement reports whether a majority agrees on the fencing token. Otherwise it comes from one counter.
@@ -34,9 +38,9 @@ func (l *Lock) agree(ctx context.Context, a *acquisition) (*votes, error) {
 			return
 		}
 		c := ph.command(ctx, ans.node, ph)
-		c.sendBefore = time.Now().Add(ph.timeout) // the node may have granted late
+		c.SendBefore = time.Now().Add(ph.timeout) // the node may have granted late
 		l.prepareAgree(c, t)
-		m.peers[ans.node].submit(c)
+		m.peers[ans.node].Submit(c)
 	}
 	a.mu.Lock()
 	a.onLateAnswer = ask
@@ -47,13 +51,13 @@ func (l *Lock) agree(ctx context.Context, a *acquisition) (*votes, error) {
 	}
 	v := &ph.votes
 	err := ph.collect(ctx, t.from.Add(m.Validity(l.opts.expiry)).Until(), func(a answer) bool {
-		return v.count(a.node, a.value == int64(1), a.err) != undecided
+		return v.Count(a.node, a.value == int64(1), a.err) != quorum.Undecided
 	})
-	v.close(ph.unanswered)
+	v.Close(ph.unanswered)
 	return v, err
 }
 
 // prepareAgree makes c the command that stores the fencing token of t on a node. It may be repeated.
-func (l *Lock) prepareAgree(c *command, t *term) {
-	c.callScript(agreeScript, []any{l.keyArg, l.opts.counterKey}, t.lease.tokenArg, strconv.FormatUint(t.fence, 10))
+func (l *Lock) prepareAgree(c *transport.Command, t *term) {
+	c.CallScript(wire.Agree, []any{l.keyArg, l.opts.counterKey}, t.lease.tokenArg, strconv.FormatUint(t.fence, 10))
 }

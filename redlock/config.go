@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 )
 
 // Config configures a Manager. The zero value of every field stands for its default.
@@ -104,7 +106,7 @@ func checkTTL(field string, ttl time.Duration, driftFactor float64) error {
 	if ttl > MaxExpiry {
 		return invalid(field, ttl, fmt.Sprintf("a lease lasts at most %v", MaxExpiry))
 	}
-	if d := drift(ttl, driftFactor); d >= ttl {
+	if d := quorum.Drift(ttl, driftFactor); d >= ttl {
 		return invalid(field, ttl, fmt.Sprintf("clock drift of %v (DriftFactor %v, plus 2ms) leaves nothing of it", d, driftFactor))
 	}
 	return nil

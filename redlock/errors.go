@@ -1,15 +1,14 @@
 package redlock
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"net"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/redis/go-redis/v9"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
 // Errors that callers check for. They are wrapped with the operation and the key, so use errors.Is.
@@ -72,7 +71,7 @@ func (e *QuorumError) Contended() bool {
 // silent, because another attempt would wait for it again.
 func (e *QuorumError) isSplit() bool {
 	for _, err := range e.NodeErrors {
-		if !notExecuted(err) {
+		if !transport.NotExecuted(err) {
 			return false
 		}
 	}
@@ -103,23 +102,14 @@ func (e *QuorumError) Error() string {
 	case e.refused > 0:
 		fmt.Fprintf(&b, ", no longer there on %d", e.refused)
 	}
-	for _, i := range sortedKeys(e.NodeErrors) {
-		fmt.Fprintf(&b, "; node %d: %v", i, withAdvice(e.NodeErrors[i]))
+	for _, i := range slices.Sorted(maps.Keys(e.NodeErrors)) {
+		fmt.Fprintf(&b, "; node %d: %v", i, transport.WithAdvice(e.NodeErrors[i]))
 	}
 	return b.String()
 }
 
 // Unwrap returns the error that QuorumError documents for the operation.
 func (e *QuorumError) Unwrap() error { return e.cause }
-
-func sortedKeys(m map[int]error) []int {
-	keys := make([]int, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
-}
 
 // failed wraps err with the operation and the key.
 func failed(operation, key string, err error) error {
@@ -130,24 +120,6 @@ func failed(operation, key string, err error) error {
 func invalid(field string, value any, why string) error {
 	return fmt.Errorf("redlock: %s is %v: %s", field, value, why)
 }
-
-// noAnswer is the error of a node that did not answer within a time. Its text is only made if somebody reads it.
-type noAnswer struct {
-	within time.Duration
-	unsent bool
-}
-
-// noAnswerTo returns the error of a node that did not answer c within a time.
-func noAnswerTo(c *command, within time.Duration) error { return noAnswer{within, c.sentAt().IsZero()} }
-
-func (e noAnswer) Error() string {
-	if e.unsent {
-		return fmt.Sprintf("did not answer earlier commands, so this one was not sent within %v: %v", e.within, context.DeadlineExceeded)
-	}
-	return fmt.Sprintf("did not answer within %v: %v", e.within, context.DeadlineExceeded)
-}
-
-func (noAnswer) Unwrap() error { return context.DeadlineExceeded }
 
 // errReplyLost is the error of a node that has nothing to release, but whose first reply was lost: that release may have deleted
 // the key, or the lease may have been lost before.
@@ -161,129 +133,3 @@ var errOwnKey = errors.New("it refused the lease because it already had the key 
 
 // errOwnLeftover explains that a node may have refused the lease because it has the key of an earlier attempt.
 var errOwnLeftover = errors.New("an earlier attempt of this process may still hold the key there; it is being undone")
-
-// withoutToken removes a token from an error. A server may quote the arguments of a command that it rejects, even shortened.
-func withoutToken(err error, value string) error {
-	if err == nil {
-		return nil
-	}
-	token := value[:min(len(value), tokenLength)]
-	for n := len(token); n >= tokenLength/4; n-- {
-		if !strings.Contains(err.Error(), token[:n]) {
-			continue
-		}
-		text := strings.ReplaceAll(err.Error(), token[:n], "(token)")
-		if isReply(err) {
-			return replyError(text)
-		}
-		return errors.New(text)
-	}
-	return err
-}
-
-// replyError is an answer of the server whose text has been changed.
-type replyError string
-
-func (e replyError) Error() string { return string(e) }
-func (replyError) RedisError()     {}
-
-// errRedirected replaces the MOVED with which a Cluster client gives up. Unlike that of another client, it does not last.
-var errRedirected = replyError("TRYAGAIN the primaries of the Cluster redirected the command too often: the slot is being moved")
-
-// notExecuted reports whether err proves that the node never executes the command. After any other error it may: the reply may
-// be lost, or a proxy may have answered while the server still executes the command.
-func notExecuted(err error) bool {
-	var repeated repeatedError
-	if isGuarded(err) || errors.As(err, &repeated) {
-		return false
-	}
-	var dial *net.OpError
-	return isScriptCheck(err) ||
-		isRefusal(err) ||
-		errors.Is(err, errNotSent) ||
-		errors.Is(err, redis.ErrPoolTimeout) ||
-		errors.Is(err, redis.ErrClosed) ||
-		errors.As(err, &dial) && dial.Op == "dial"
-}
-
-// repeatedError is the error of a client that may have sent the command more than once. It is that of the last copy, and proves
-// nothing about the others.
-type repeatedError struct{ error }
-
-func (e repeatedError) Unwrap() error { return e.error }
-
-// refusals are prefixes of the errors that a server returns before it executes a command, or that end our scripts before they
-// write.
-var refusals = []string{
-	"NOSCRIPT", "NOAUTH", "NOPERM", "WRONGPASS", "MOVED", "ASK", "TRYAGAIN", "CROSSSLOT", "READONLY", "LOADING",
-	"MASTERDOWN", "CLUSTERDOWN", "OOM", "MISCONF", "NOREPLICAS", "BUSY", "WRONGTYPE", badCounter,
-	"ERR unknown command", "ERR syntax error", "ERR invalid expire time", "ERR wrong number of arguments",
-	"ERR max number of clients reached", "ERR This instance has cluster support disabled",
-}
-
-// isRefusal reports whether err is one of the refusals.
-func isRefusal(err error) bool {
-	return slices.ContainsFunc(refusals, func(code string) bool { return hasCode(err, code) })
-}
-
-// isReply reports whether err is a reply of the server or a proxy, and not an error of the connection.
-func isReply(err error) bool {
-	var reply redis.Error
-	return errors.As(err, &reply)
-}
-
-// isBrokenConnection reports whether the connection was broken, so that another connection may work.
-func isBrokenConnection(err error) bool {
-	var timeout net.Error
-	return err != nil && !isReply(err) && !notExecuted(err) &&
-		!errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) && !(errors.As(err, &timeout) && timeout.Timeout())
-}
-
-// isPermanent reports whether another attempt would fail in the same way.
-func isPermanent(err error) bool {
-	return errors.Is(err, redis.ErrClosed) || isForbidden(err) || slices.ContainsFunc([]string{
-		badCounter, "CROSSSLOT", "WRONGTYPE", "MOVED",
-	}, func(code string) bool { return hasCode(err, code) })
-}
-
-// isForbidden reports whether the user may not send the command, or the server does not have it.
-func isForbidden(err error) bool {
-	return hasCode(err, "NOPERM") || hasCode(err, "ERR unknown command")
-}
-
-// isUnauthenticated reports whether the server refused the client's password, perhaps only while it is being changed.
-func isUnauthenticated(err error) bool { return hasCode(err, "NOAUTH") || hasCode(err, "WRONGPASS") }
-
-// withAdvice adds to a permanent error how to fix it.
-func withAdvice(err error) error {
-	advice := ""
-	switch {
-	case errors.Is(err, redis.ErrClosed):
-		advice = "the client was closed before the Manager: close the Manager first"
-	case hasCode(err, "MOVED"):
-		advice = "it is a node of a Redis Cluster: use redis.NewClusterClient, or a server that is not part of one"
-	case isForbidden(err):
-		advice = "leases need SET, GET, DEL, PEXPIRE, PTTL, EVAL and EVALSHA: allow them to this user"
-	case hasCode(err, "CROSSSLOT"):
-		advice = "give the keys of a lock one hash tag, such as {orders}:lock and {orders}:fence"
-	case isUnauthenticated(err):
-		advice = "check the user and the password of the client"
-	default:
-		return err
-	}
-	return fmt.Errorf("%w (%s)", err, advice)
-}
-
-// isWrongType reports whether the key is not a string, and so not a lease.
-func isWrongType(err error) bool { return hasCode(err, "WRONGTYPE") }
-
-func hasCode(err error, code string) bool {
-	if err == nil {
-		return false
-	}
-	var reply redis.Error
-	return errors.As(err, &reply) && strings.HasPrefix(reply.Error(), code)
-}
-
-// badCounter is the code with which acquire.lua refuses a counter or a fence floor.
-const badCounter = "BADCOUNTER"

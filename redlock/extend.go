@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 )
 
 // Extend renews the lease once, with a TTL of ttl from now. The TTL of the lock stays as it was for later renewals.
@@ -136,11 +137,11 @@ func (l *Lock) abandonRenewal(t *term, r *renewal, why error) {
 	then := func() {}
 	if r.attempt != nil {
 		r.votes = &r.attempt.votes
-		if r.votes.close(func(int) error { return why }) != granted && r.retryFor == 0 {
+		if r.votes.Close(func(int) error { return why }) != quorum.Granted && r.retryFor == 0 {
 			then = l.loseByRenewal(t, r)
 		}
 	}
-	if t.state == held && (r.retryFor > 0 || r.confirmed || r.votes != nil && r.votes.verdict() == granted) {
+	if t.state == held && (r.retryFor > 0 || r.confirmed || r.votes != nil && r.votes.Verdict() == quorum.Granted) {
 		r.finish(t, ErrInconclusive)
 		t.reschedule()
 	}

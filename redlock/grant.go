@@ -6,6 +6,10 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // acquisition is the phase that asks all nodes for a lease.
@@ -39,59 +43,56 @@ func (l *Lock) sendAcquisition(ctx context.Context, t *term, floor uint64, askTT
 	}
 	for i, p := range m.peers {
 		c := &a.commands[i]
-		switch {
-		case l.opts.bare() && !p.scriptsWork.Load(): // the first command to the node
-			p.checkScripts(ctx, l.keyArg, func(err error) {
-				if err != nil {
-					a.onReply(c, nil, err)
-				} else {
-					p.submit(c)
-				}
-			})
-		case ctx.Done() == nil && len(m.peers) == 1:
-			p.sendInline(c)
-		default:
-			p.submit(c)
+		if !l.opts.bare() || p.ScriptsWork() {
+			p.Submit(c)
+			continue
 		}
+		p.CheckScripts(ctx, l.keyArg, func(err error) {
+			if err != nil {
+				a.OnReply(c, nil, err)
+			} else {
+				p.Submit(c)
+			}
+		})
 	}
 	return a
 }
 
 // prepare makes c the command that asks for the lease.
-func (a *acquisition) prepare(c *command) {
+func (a *acquisition) prepare(c *transport.Command) {
 	l, ls, ttl := a.l, a.t.lease, a.l.expiryArg
 	if l.opts.bare() {
-		c.setNX(ls, ls.tokenArg, ttl)
+		c.SetNX(l.keyArg, ls.tokenArg, ttl)
 		if a.askTTL {
-			c.ttl = pttl(c.ctx, l.keyArg)
+			c.AskTTL()
 		}
 		return
 	}
-	script, keys := acquireScript, []any{l.keyArg}
+	script, keys := wire.Acquire, []any{l.keyArg}
 	if l.opts.counterKey != "" {
 		keys = append(keys, l.opts.counterKey)
 	}
 	args := []any{ls.tokenArg, ttl, l.opts.metadata, strconv.FormatUint(a.floor, 10)}
 	if l.byAgreement() {
-		script, args = proposeScript, append(args, strconv.FormatUint(a.floor+1, 10))
+		script, args = wire.Propose, append(args, strconv.FormatUint(a.floor+1, 10))
 	}
-	c.callScript(script, keys, args...)
+	c.CallScript(script, keys, args...)
 }
 
-// onReply takes the answer of one node, which may come late.
-func (a *acquisition) onReply(c *command, v any, err error) {
+// OnReply takes the answer of one node, which may come late.
+func (a *acquisition) OnReply(c *transport.Command, v any, err error) {
 	g, err := parseGrant(c, v, err, a.m.cfg.RetryDelay)
-	p := a.m.peers[c.node]
-	a.t.lease.createAnswered(c.node, c, err == nil && !g.ok && p.sendsOnce(), err)
+	p := a.m.peers[c.Node]
+	a.t.lease.createAnswered(c.Node, c, err == nil && !g.ok && p.SendsOnce(), err)
 	if err != nil || !g.ok || !a.m.cfg.RestartGuard {
-		a.recordGrant(c.node, g, err)
+		a.recordGrant(c.Node, g, err)
 		return
 	}
-	p.guard(c.ctx, a.l, func(err error) {
+	p.guard(c.Ctx, a.l, func(err error) {
 		if err == nil {
-			a.t.lease.setGuardPassed(c.node)
+			a.t.lease.setGuardPassed(c.Node)
 		}
-		a.recordGrant(c.node, g, err)
+		a.recordGrant(c.Node, g, err)
 	})
 }
 
@@ -117,10 +118,10 @@ func (a *acquisition) collect(ctx context.Context, within time.Duration) (*votes
 	err := a.phase.collect(ctx, within, func(answer answer) bool {
 		g := a.grants[answer.node]
 		a.t.fence = max(a.t.fence, g.fence)
-		v.nodes[answer.node].ttl = g.ttl
-		return v.count(answer.node, g.ok, answer.err) != undecided
+		v.Nodes[answer.node].TTL = g.ttl
+		return v.Count(answer.node, g.ok, answer.err) != quorum.Undecided
 	})
-	v.close(a.unanswered)
+	v.Close(a.unanswered)
 	return v, err
 }
 
@@ -131,19 +132,12 @@ type grant struct {
 	ttl   time.Duration // if not ok: of the lease that the node has
 }
 
-func parseGrant(c *command, v any, err error, unknownTTL time.Duration) (grant, error) {
+func parseGrant(c *transport.Command, v any, err error, unknownTTL time.Duration) (grant, error) {
 	switch v := v.(type) {
 	case nil: // an error, or refused by a SET
-		g := grant{}
-		if err == nil && c.ttl != nil {
-			g.ttl = unknownTTL // PTTL may be forbidden
-			if ms, err := c.ttl.Int64(); err == nil {
-				g.ttl = ttlOf(ms)
-			}
-		}
-		return g, err
+		return grant{ttl: c.TTL(unknownTTL)}, err
 	case int64: // refused by a script
-		return grant{ttl: ttlOf(v)}, nil
+		return grant{ttl: wire.TTL(v)}, nil
 	case string:
 		if v == "OK" {
 			return grant{ok: true}, nil

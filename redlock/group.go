@@ -8,6 +8,10 @@ import (
 	"strconv"
 	"sync/atomic"
 	"time"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // Member is one entry of a group.
@@ -35,7 +39,7 @@ type Membership struct {
 
 // NewMembership returns a handle for a new member of the group at key. It does no I/O. Announce reports an invalid key.
 func (m *Manager) NewMembership(key string) *Membership {
-	return &Membership{m: m, group: key, id: newToken()}
+	return &Membership{m: m, group: key, id: wire.NewToken()}
 }
 
 // ID returns the Member.ID of this member.
@@ -63,13 +67,13 @@ func (s *Membership) Announce(ctx context.Context, metadata string, ttl time.Dur
 	}
 	channel := ""
 	if alert {
-		channel = releaseChannel(s.group)
+		channel = wire.ReleaseChannel(s.group)
 	}
 	t := newMemberTally(len(s.m.peers))
-	keys, number, ms := []any{s.group}, s.number.Add(1), milliseconds(ttl)
-	ph := s.m.broadcast(ctx, func(_ *peer, c *command) {
-		c.callScript(announceScript, keys, s.id, number, ms, metadata, channel)
-		c.retryable = true
+	keys, number, ms := []any{s.group}, s.number.Add(1), wire.Milliseconds(ttl)
+	ph := s.m.broadcast(ctx, func(_ *peer, c *transport.Command) {
+		c.CallScript(wire.Announce, keys, s.id, number, ms, metadata, channel)
+		c.Retryable = true
 	})
 	err := ph.collect(ctx, s.m.cfg.OperationTimeout, func(a answer) bool {
 		listed, err := parseMembers(a)
@@ -78,7 +82,7 @@ func (s *Membership) Announce(ctx context.Context, metadata string, ttl time.Dur
 	if err != nil {
 		return nil, failed("announce", s.group, err)
 	}
-	if t.close(ph.unanswered) != granted {
+	if t.Close(ph.unanswered) != quorum.Granted {
 		return nil, t.error("announce", s.group, ErrInconclusive)
 	}
 	return t.members(), nil
@@ -108,7 +112,7 @@ func parseMembers(a answer) ([]listing, error) {
 		if err != nil {
 			return nil, errUnexpectedReply
 		}
-		all = append(all, listing{Member{id, metadata, ttlOf(ms)}, number})
+		all = append(all, listing{Member{id, metadata, wire.TTL(ms)}, number})
 	}
 	return all, nil
 }
@@ -133,10 +137,10 @@ func (t *memberTally) count(node int, list []listing, err error) (enough bool) {
 			t.latest[l.ID] = l
 		}
 	}
-	switch t.votes.count(node, true, err) {
-	case undecided:
+	switch t.votes.Count(node, true, err) {
+	case quorum.Undecided:
 		return false
-	case granted:
+	case quorum.Granted:
 		return t.isSettled()
 	default:
 		return true
@@ -145,9 +149,9 @@ func (t *memberTally) count(node int, list []listing, err error) (enough bool) {
 
 // isSettled reports whether the answers so far decide for every member whether a majority lists it.
 func (t *memberTally) isSettled() bool {
-	quorum := quorumOf(t.tally.nodes)
+	majority := quorum.Of(t.Size)
 	for _, n := range t.listed {
-		if n < quorum && n+t.pending() >= quorum {
+		if n < majority && n+t.Pending() >= majority {
 			return false
 		}
 	}
@@ -156,7 +160,7 @@ func (t *memberTally) isSettled() bool {
 
 func (t *memberTally) members() (members []Member) {
 	for _, id := range slices.Sorted(maps.Keys(t.latest)) {
-		if t.listed[id] >= quorumOf(t.tally.nodes) {
+		if t.listed[id] >= quorum.Of(t.Size) {
 			members = append(members, t.latest[id].Member)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 )
 
 func TestMemberIsThereIfAMajorityListsIt(t *testing.T) {
@@ -47,7 +48,7 @@ func TestFailedNodesListNoMembers(t *testing.T) {
 	x := []listing{{Member: Member{ID: "x"}, number: 1}}
 	tally.count(0, x, nil)
 	tally.count(1, nil, errors.New("broken"))
-	if !tally.count(2, nil, nil) || tally.close(nil) != granted || len(tally.members()) != 0 {
+	if !tally.count(2, nil, nil) || tally.Close(nil) != quorum.Granted || len(tally.members()) != 0 {
 		t.Errorf("one node of three lists it: %v", tally.members())
 	}
 }

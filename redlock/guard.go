@@ -2,7 +2,6 @@ package redlock
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"strconv"
@@ -11,12 +10,9 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
-
-//go:embed scripts/uptime.lua
-var uptimeText string
-
-var uptimeScript = newScript(uptimeText, "099cdf9db0352183fad52572e4628c34eed44970")
 
 // uptimeUnit is the precision of a server's uptime: a server that reports 3 seconds may have been up for just over 2.
 const uptimeUnit = time.Second
@@ -26,15 +22,15 @@ const uptimeUnit = time.Second
 // then with nil. Otherwise it calls then with an error. It reads the uptime after the grant, so that it does not miss a
 // restart between the two.
 func (p *peer) guard(ctx context.Context, l *Lock, then func(err error)) {
-	c := &command{ctx: ctx, node: p.index, retryable: true}
-	c.callScript(uptimeScript, []any{l.keyArg})
-	c.handler = replyFunc(func(_ *command, v any, err error) { then(p.checkUptime(v, err, l.opts.expiry)) })
-	p.submit(c)
+	c := &transport.Command{Ctx: ctx, Node: p.index, Retryable: true}
+	c.CallScript(wire.Uptime, []any{l.keyArg})
+	c.Handler = transport.HandlerFunc(func(_ *transport.Command, v any, err error) { then(p.checkUptime(v, err, l.opts.expiry)) })
+	p.Submit(c)
 }
 
 func (p *peer) checkUptime(v any, err error, ttl time.Duration) error {
 	if err != nil {
-		return guardError{fmt.Errorf("cannot read its uptime, see Config.RestartGuard: %w", err)}
+		return guardError{fmt.Errorf("cannot read its uptime, see Config.RestartGuard: %w", transport.Uncertain(err))}
 	}
 	text, _ := v.(string)
 	first, run, _ := strings.Cut(text, " ")
@@ -43,7 +39,7 @@ func (p *peer) checkUptime(v any, err error, ttl time.Duration) error {
 		return guardError{fmt.Errorf("its uptime is %v, not a whole number: see Config.RestartGuard", v)}
 	}
 	up := time.Duration(seconds) * time.Second
-	if p.cluster == nil { // otherwise another run may be that of another primary
+	if !p.IsCluster() { // otherwise another run may be that of another primary
 		if since, seen := p.restarts.since(run); seen {
 			up = min(up, since) // a server measures its uptime by its wall clock, which may have been set forward
 		}

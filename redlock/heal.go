@@ -4,18 +4,20 @@ import (
 	"context"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // heal puts a lease that a majority has just confirmed back on nodes that do not have it, such as one that restarted
 // empty. It returns the function that sends the commands, if any. The caller holds Lock.mu, so that the end of the term
 // finds them recorded.
 func (t *term) heal(a *renewAttempt) (send func()) {
-	if a.votes.refused == 0 {
+	if a.votes.Refused == 0 {
 		return nil
 	}
 	var gone []int
-	for i, v := range a.votes.nodes {
-		if v.denied {
+	for i, v := range a.votes.Nodes {
+		if v.Denied {
 			gone = append(gone, i)
 		}
 	}
@@ -25,33 +27,33 @@ func (t *term) heal(a *renewAttempt) (send func()) {
 // healNodes is heal for some nodes.
 func (t *term) healNodes(a *renewAttempt, gone []int) (send func()) {
 	l, now := t.l, boottime.Now()
-	var commands []*command
+	var commands []*transport.Command
 	for _, i := range gone {
 		if t.lease.createsAnswered(i) != a.nodes[i].creates {
 			continue // the node got the lease meanwhile, perhaps after the renewal; if not, the next renewal shows it
 		}
-		c := &command{ctx: context.Background(), node: i, handler: replyFunc(t.onHealed)}
-		c.setNX(t.lease, t.value(), milliseconds(a.ttl))
+		c := &transport.Command{Ctx: context.Background(), Node: i, Handler: transport.HandlerFunc(t.onHealed)}
+		c.SetNX(l.keyArg, t.value(), wire.Milliseconds(a.ttl))
 		if t.lease.createSent(i, c, now, a.ttl) {
 			commands = append(commands, c)
 		}
 	}
 	return func() {
 		for _, c := range commands {
-			l.m.peers[c.node].submit(c)
+			l.m.peers[c.Node].Submit(c)
 		}
 	}
 }
 
-func (t *term) onHealed(c *command, v any, err error) {
+func (t *term) onHealed(c *transport.Command, v any, err error) {
 	l, put := t.l, v == "OK"
-	t.lease.createAnswered(c.node, c, false, err)
+	t.lease.createAnswered(c.Node, c, false, err)
 	if put && l.byAgreement() { // the node has lost the counter as well
-		again := &command{ctx: c.ctx, node: c.node, handler: replyFunc(func(*command, any, error) {})}
+		again := &transport.Command{Ctx: c.Ctx, Node: c.Node, Handler: transport.HandlerFunc(func(*transport.Command, any, error) {})}
 		l.prepareAgree(again, t)
-		l.m.peers[c.node].submit(again)
+		l.m.peers[c.Node].Submit(again)
 	}
 	if log := l.m.cfg.Logger.V(1); log.Enabled() {
-		go log.Info("Node had lost the lease", "key", l.key, "node", c.node, "restored", put)
+		go log.Info("Node had lost the lease", "key", l.key, "node", c.Node, "restored", put)
 	}
 }

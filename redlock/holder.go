@@ -3,9 +3,12 @@ package redlock
 import (
 	"context"
 	"errors"
-	"math"
 	"strconv"
 	"time"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // Holder describes the holder of a lease, according to a majority of the nodes.
@@ -25,7 +28,7 @@ type Holder struct {
 }
 
 // MaxTTL is the Holder.TTL of a key that does not expire, or not within 292 years.
-const MaxTTL = time.Duration(math.MaxInt64)
+const MaxTTL = wire.Forever
 
 // Holder returns who holds the lease at key. It reports held only if a majority of the nodes has the same acquisition. If too
 // few nodes answer, it returns a *QuorumError that is ErrInconclusive.
@@ -50,12 +53,12 @@ func (m *Manager) read(ctx context.Context, key string) (*readingTally, error) {
 	ph := m.broadcast(ctx, prepareRead(key))
 	err := ph.collect(ctx, m.cfg.OperationTimeout, func(a answer) bool {
 		r, err := parseReading(a)
-		return s.count(a.node, r, err) != undecided
+		return s.count(a.node, r, err) != quorum.Undecided
 	})
 	if err != nil {
 		return nil, failed("read", key, err)
 	}
-	if s.close(ph.unanswered) == unknown {
+	if s.close(ph.unanswered) == quorum.Unknown {
 		return nil, s.error("read", key, ErrInconclusive)
 	}
 	return s, nil
@@ -67,11 +70,11 @@ type reading struct {
 	ttl   time.Duration
 }
 
-func prepareRead(key string) func(*peer, *command) {
+func prepareRead(key string) func(*peer, *transport.Command) {
 	keys := []any{key}
-	return func(_ *peer, c *command) {
-		c.callScript(readScript, keys)
-		c.retryable = true
+	return func(_ *peer, c *transport.Command) {
+		c.CallScript(wire.Read, keys)
+		c.Retryable = true
 	}
 }
 
@@ -85,7 +88,7 @@ func parseReading(a answer) (reading, error) {
 	}
 	value, _ := pair[0].(string)
 	ms, _ := pair[1].(int64)
-	return reading{value, ttlOf(ms)}, nil
+	return reading{value, wire.TTL(ms)}, nil
 }
 
 // TTL returns how long a majority of the nodes will have the key if it is not renewed; 0 if no majority has it. It costs one
@@ -105,28 +108,28 @@ func (m *Manager) TTL(ctx context.Context, key string) (time.Duration, error) {
 		if err == nil && ttl > 0 {
 			left = append(left, ttl)
 		}
-		return v.count(a.node, ttl > 0, err) != undecided
+		return v.Count(a.node, ttl > 0, err) != quorum.Undecided
 	})
 	if err != nil {
 		return 0, failed("read", key, err)
 	}
-	if v.close(ph.unanswered) == unknown {
+	if v.Close(ph.unanswered) == quorum.Unknown {
 		return 0, v.error("read", key, ErrInconclusive)
 	}
-	return atQuorum(left, len(m.peers)), nil
+	return quorum.Reached(left, len(m.peers)), nil
 }
 
 // prepareTTL returns a function that prepares the cheapest command for the TTL. For a Cluster that is a script: its client may
 // be set to send reads to replicas, but does not know that the script is one.
-func prepareTTL(key string) func(*peer, *command) {
+func prepareTTL(key string) func(*peer, *transport.Command) {
 	keys := []any{key}
-	return func(p *peer, c *command) {
-		if p.cluster == nil && p.sendsOnce() {
-			c.cmd = pttl(c.ctx, key)
+	return func(p *peer, c *transport.Command) {
+		if !p.IsCluster() && p.SendsOnce() {
+			c.Plain("PTTL", key)
 		} else {
-			c.callScript(ttlScript, keys)
+			c.CallScript(wire.ReadTTL, keys)
 		}
-		c.retryable = true
+		c.Retryable = true
 	}
 }
 
@@ -138,19 +141,7 @@ func parseTTL(a answer) (time.Duration, error) {
 	if !ok {
 		return 0, errUnexpectedReply
 	}
-	return ttlOf(ms), nil
-}
-
-// ttlOf returns the reply of PTTL as a duration: 0 if there is no key, MaxTTL if it does not expire.
-func ttlOf(ms int64) time.Duration {
-	switch {
-	case ms == -2:
-		return 0
-	case ms == -1, ms > int64(MaxTTL/time.Millisecond):
-		return MaxTTL
-	default:
-		return max(time.Duration(ms)*time.Millisecond, 1)
-	}
+	return wire.TTL(ms), nil
 }
 
 // LastToken returns the highest fencing token from the counter at counterKey; 0 if there has been none. With a Redlock Manager
@@ -168,12 +159,12 @@ func (m *Manager) LastToken(ctx context.Context, counterKey string) (uint64, err
 	err := ph.collect(ctx, m.cfg.OperationTimeout, func(a answer) bool {
 		n, err := parseCounter(a)
 		last = max(last, n)
-		return v.count(a.node, true, err) != undecided
+		return v.Count(a.node, true, err) != quorum.Undecided
 	})
 	if err != nil {
 		return 0, failed("read", counterKey, err)
 	}
-	if v.close(ph.unanswered) != granted {
+	if v.Close(ph.unanswered) != quorum.Granted {
 		return 0, v.error("read", counterKey, ErrInconclusive)
 	}
 	return last, nil
@@ -202,13 +193,13 @@ type readingTally struct {
 
 // count adds the reading of a node. The verdict is granted if a majority has the same token, and refused if no token can
 // reach a majority any more.
-func (s *readingTally) count(node int, r reading, err error) verdict {
+func (s *readingTally) count(node int, r reading, err error) quorum.Verdict {
 	if err != nil || r.ttl == 0 { // failed, or free
-		s.votes.count(node, false, err)
+		s.votes.Count(node, false, err)
 		return s.verdict()
 	}
-	s.nodes[node].answered = true
-	token := tokenOf(r.value)
+	s.Nodes[node].Answered = true
+	token := wire.Decode(r.value).Token
 	s.readings[token] = append(s.readings[token], r)
 	if len(s.readings[token]) > len(s.readings[s.leadingToken]) {
 		s.leadingToken = token
@@ -217,29 +208,29 @@ func (s *readingTally) count(node int, r reading, err error) verdict {
 }
 
 // close counts nodes that have not answered as failed with why, if the answers so far decide nothing.
-func (s *readingTally) close(why func(node int) error) verdict {
-	if s.verdict() == undecided {
-		s.failUnanswered(why)
+func (s *readingTally) close(why func(node int) error) quorum.Verdict {
+	if s.verdict() == quorum.Undecided {
+		s.FailUnanswered(why)
 	}
 	return s.verdict()
 }
 
-func (s *readingTally) verdict() verdict {
-	t := s.tally
-	t.granted = len(s.readings[s.leadingToken])
+func (s *readingTally) verdict() quorum.Verdict {
+	t := s.Tally
+	t.Granted = len(s.readings[s.leadingToken])
 	for token, rs := range s.readings {
 		if token != s.leadingToken {
-			t.refused += len(rs) // they have another token
+			t.Refused += len(rs) // they have another token
 		}
 	}
-	s.granted = t.granted
-	return t.verdict()
+	s.Granted = t.Granted
+	return t.Verdict()
 }
 
 // holder returns the holder whose token a majority has. Of different fencing tokens and metadata, the latest count: when
 // a majority has stored them, every majority has a node with them. Nodes without a fencing token do not count.
 func (s *readingTally) holder() (h Holder, held bool) {
-	if s.verdict() != granted {
+	if s.verdict() != quorum.Granted {
 		return Holder{}, false
 	}
 	newest := uint64(0)
@@ -247,17 +238,13 @@ func (s *readingTally) holder() (h Holder, held bool) {
 	ttls := make([]time.Duration, len(rs))
 	for i, r := range rs {
 		ttls[i] = r.ttl
-		if isFencePending(r.value) {
-			continue
-		}
-		revision := revisionOf(r.value)
-		fence, metadata := decodeValue(r.value)
-		if !held || revision > newest || fence > h.FencingToken {
-			h.FencingToken, h.Metadata = fence, metadata
-			held, newest = true, revision
+		v := wire.Decode(r.value)
+		if v.Form != wire.Pending && (!held || v.Revision > newest || v.Fence > h.FencingToken) {
+			h.FencingToken, h.Metadata = v.Fence, v.Metadata
+			held, newest = true, v.Revision
 		}
 	}
-	h.TTL, h.Nodes = atQuorum(ttls, s.tally.nodes), len(rs)
+	h.TTL, h.Nodes = quorum.Reached(ttls, s.Size), len(rs)
 	if !held {
 		return Holder{}, false
 	}

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // lease records what was sent to the nodes under one token, and so what may still arrive there. It is safe for
@@ -23,21 +25,29 @@ type lease struct {
 
 // leaseOnNode is what a lease may have left on one node.
 type leaseOnNode struct {
-	createCommand *command         // the latest SET that creates the key; nil when it is answered
-	createPending bool             // it may still be executed
-	earlierLost   bool             // so may an earlier one, which counted as lost on the way
-	denied        bool             // it was refused, and created nothing
-	neverExecuted bool             // it was not executed, and never will be
-	sentAt        boottime.Instant // when it was sent
-	ttl           time.Duration    // of the key that it creates
-	onAnswered    func()           // called once when it is answered
-	answered      int              // number of such commands that are answered
-	guardPassed   bool             // Config.RestartGuard accepted the node since then
-	expiry        boottime.Instant // when everything that was sent so far must have expired
+	createCommand *transport.Command // the latest SET that creates the key; nil when it is answered
+	create        createState        // of that command
+	lostCreates   int                // earlier ones that counted as lost on the way, and may still be executed
+	sentAt        boottime.Instant   // when it was sent
+	ttl           time.Duration      // of the key that it creates
+	onAnswered    func()             // called once when it is answered
+	answered      int                // number of such commands that are answered
+	guardPassed   bool               // Config.RestartGuard accepted the node since then
+	expiry        boottime.Instant   // when everything that was sent so far must have expired
 }
 
+// createState is what is known of a command that creates the key.
+type createState uint8
+
+const (
+	createExecuted createState = iota // the key may be there
+	createPending                     // it may still be executed
+	createRefused                     // another key was there
+	createDropped                     // it was not executed, and never will be
+)
+
 func newLease(lock *Lock, n int) *lease {
-	l := &lease{key: lock.key, keyArg: lock.keyArg, channelArg: lock.channelArg, token: newToken()}
+	l := &lease{key: lock.key, keyArg: lock.keyArg, channelArg: lock.channelArg, token: wire.NewToken()}
 	l.tokenArg = l.token
 	l.nodes = l.single[:]
 	if n != 1 {
@@ -49,22 +59,24 @@ func newLease(lock *Lock, n int) *lease {
 // createSent records a command that creates the key on node i, before it is sent. It reports false, and the command
 // must not be sent, while an earlier one may still be executed: a release could not tell which of them it has deleted.
 // A command counts as lost on the way when its TTL has passed.
-func (l *lease) createSent(i int, c *command, from boottime.Instant, ttl time.Duration) bool {
+func (l *lease) createSent(i int, c *transport.Command, from boottime.Instant, ttl time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := &l.nodes[i]
-	if n.createPending && from.Sub(n.sentAt) < n.ttl {
-		return false
+	if n.create == createPending {
+		if from.Sub(n.sentAt) < n.ttl {
+			return false
+		}
+		n.lostCreates++
 	}
-	n.earlierLost = n.earlierLost || n.createPending
-	n.createCommand, n.createPending, n.denied, n.neverExecuted, n.guardPassed = c, true, false, false, false
+	n.createCommand, n.create, n.guardPassed = c, createPending, false
 	n.sentAt, n.ttl = from, ttl
 	n.extendExpiry(from, ttl)
 	return true
 }
 
 // createAnswered records the reply to c, which creates the key on node i. After most errors c may still be executed.
-func (l *lease) createAnswered(i int, c *command, denied bool, err error) {
+func (l *lease) createAnswered(i int, c *transport.Command, denied bool, err error) {
 	l.mu.Lock()
 	n := &l.nodes[i]
 	if n.createCommand != c {
@@ -73,10 +85,14 @@ func (l *lease) createAnswered(i int, c *command, denied bool, err error) {
 	}
 	n.createCommand = nil
 	n.answered++
-	if err == nil || notExecuted(err) {
-		n.createPending = false
+	switch {
+	case denied:
+		n.create = createRefused
+	case err == nil:
+		n.create = createExecuted
+	case transport.NotExecuted(err):
+		n.create = createDropped
 	}
-	n.denied, n.neverExecuted = denied, err != nil && notExecuted(err)
 	answered := n.onAnswered
 	n.onAnswered = nil
 	l.mu.Unlock()
@@ -95,14 +111,14 @@ func (l *lease) createsAnswered(i int) int {
 // withdrawCreates keeps commands that create the key, and have not been sent yet, from being sent.
 func (l *lease) withdrawCreates() {
 	for i := range l.nodes {
-		if c := l.unansweredCreate(i); c != nil && c.withdraw() {
-			l.createAnswered(i, c, false, errWithdrawn)
+		if c := l.unansweredCreate(i); c != nil && c.Withdraw() {
+			l.createAnswered(i, c, false, transport.ErrWithdrawn)
 		}
 	}
 }
 
 // unansweredCreate returns the command that creates the key on node i; nil if it is answered.
-func (l *lease) unansweredCreate(i int) *command {
+func (l *lease) unansweredCreate(i int) *transport.Command {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.nodes[i].createCommand
@@ -122,10 +138,8 @@ func (l *lease) onCreateAnswered(i int, f func()) bool {
 
 // mayExist reports whether this lease may have the key on node i.
 func (l *lease) mayExist(i int) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	n := &l.nodes[i]
-	return !n.denied && !n.neverExecuted
+	s := l.createState(i)
+	return s == createExecuted || s == createPending
 }
 
 // setGuardPassed records that Config.RestartGuard accepted node i after it got the lease.
@@ -146,7 +160,9 @@ func (l *lease) ignoreRefusals() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := range l.nodes {
-		l.nodes[i].denied = false
+		if n := &l.nodes[i]; n.create == createRefused {
+			n.create = createExecuted
+		}
 	}
 }
 
@@ -186,27 +202,27 @@ func (l *lease) noticeChannel() any {
 	return l.channelArg
 }
 
-// hasPendingCreate reports whether a command that creates the key on node i may still be executed.
-func (l *lease) hasPendingCreate(i int) bool {
+// createState returns the state of the latest command that creates the key on node i.
+func (l *lease) createState(i int) createState {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.nodes[i].createPending
+	return l.nodes[i].create
 }
 
 // releaseAnswered records the answer of node i to a release, and reports whether the lease is settled there: no command
-// of it can still arrive. If the release found nothing, that is certain only if wasPending is false: no command that
-// creates the key was pending when the release was sent. Such a command may be executed after the release, even if it
-// is answered before.
-func (l *lease) releaseAnswered(i int, wasPending, deleted bool, err error) bool {
+// of it can still arrive. before is the createState when the release was sent. A command that was pending then may be
+// executed after the release, even if it is answered before.
+func (l *lease) releaseAnswered(i int, before createState, deleted bool, err error) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err != nil && !isWrongType(err) {
-		return l.nodes[i].neverExecuted && !l.nodes[i].createPending
+	n := &l.nodes[i]
+	if err != nil && !transport.IsWrongType(err) {
+		return n.create == createDropped
 	}
-	if deleted {
-		l.nodes[i].createPending = false // it was executed: the release deleted its key
+	if deleted && n.create == createPending {
+		n.create = createExecuted
 	}
-	return (deleted || !wasPending) && !l.nodes[i].earlierLost
+	return (deleted || before != createPending) && n.lostCreates == 0
 }
 
 // sinceExpiry returns how long ago everything that was sent to node i must have expired. It is negative before that.

@@ -6,6 +6,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
+	"github.com/ndyakov/go-redlock/redlock/internal/schedule"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // Mode is the algorithm of a Manager.
@@ -27,11 +31,10 @@ func (m Mode) String() string {
 type Manager struct {
 	cfg       Config
 	peers     []*peer
-	schedule  schedule
+	schedule  schedule.Schedule
 	queues    queues
 	leaseKeys leaseKeys
 	events    *eventQueue // nil without an Observer
-	contexts  *sendContexts
 
 	ctx    context.Context // ends when Close begins
 	cancel context.CancelFunc
@@ -100,7 +103,6 @@ func newManager(cfg Config, nodes []Node) (*Manager, error) {
 	}
 	m := &Manager{cfg: cfg, idle: make(chan struct{})}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
-	m.contexts = newSendContexts(cfg.OperationTimeout)
 	if cfg.Observer != nil {
 		m.events = &eventQueue{m: m, observer: cfg.Observer}
 	}
@@ -119,12 +121,12 @@ func (m *Manager) Mode() Mode {
 }
 
 // Quorum returns the number of nodes that must agree.
-func (m *Manager) Quorum() int { return quorumOf(len(m.peers)) }
+func (m *Manager) Quorum() int { return quorum.Of(len(m.peers)) }
 
 // Validity returns how long a lease with the given TTL is valid, from before the first command was sent: the TTL less
 // the allowance for clock drift. It is negative if the TTL is too short.
 func (m *Manager) Validity(ttl time.Duration) time.Duration {
-	return validity(ttl, 0, m.cfg.DriftFactor)
+	return quorum.Validity(ttl, 0, m.cfg.DriftFactor)
 }
 
 // NewLock returns a handle for leases at key. It does not use the network. TryLock and Lock report a bad key or option.
@@ -133,7 +135,7 @@ func (m *Manager) NewLock(key string, opts ...LockOption) *Lock {
 	l := &Lock{m: m, key: key, keyArg: key, turn: make(chan struct{}, 1)}
 	l.reporter = m.newReporter(key)
 	l.term = &term{l: l, lost: make(chan struct{})}
-	l.channelArg = releaseChannel(key)
+	l.channelArg = wire.ReleaseChannel(key)
 	l.opts.expiry, l.opts.attempts = m.cfg.Expiry, m.cfg.Attempts
 	for i, o := range opts {
 		if o == nil {
@@ -142,7 +144,7 @@ func (m *Manager) NewLock(key string, opts ...LockOption) *Lock {
 		}
 		o(&l.opts)
 	}
-	l.expiryArg = milliseconds(l.opts.expiry)
+	l.expiryArg = wire.Milliseconds(l.opts.expiry)
 	l.invalid = m.checkOptions(key, &l.opts)
 	if l.opts.counterKey != "" {
 		m.fenced.Store(true)
@@ -177,7 +179,9 @@ func (m *Manager) Close() error {
 	m.mu.Lock()
 	m.closed = true
 	m.mu.Unlock()
-	m.contexts.cancelAll()
+	for _, p := range m.peers {
+		p.Close()
+	}
 	return err
 }
 

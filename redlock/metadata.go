@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"strconv"
-	"strings"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 const opSetMetadata = "set metadata"
@@ -38,17 +41,17 @@ func (l *Lock) SetMetadata(ctx context.Context, metadata string) error {
 	fence, revision := strconv.FormatUint(t.fence, 10), strconv.FormatUint(t.metadata.revision, 10)
 	l.mu.Unlock()
 
-	ph := l.m.broadcast(ctx, func(_ *peer, c *command) {
-		c.callScript(metadataScript, []any{l.keyArg}, t.lease.tokenArg, fence, revision, metadata, l.channelArg)
+	ph := l.m.broadcast(ctx, func(_ *peer, c *transport.Command) {
+		c.CallScript(wire.Metadata, []any{l.keyArg}, t.lease.tokenArg, fence, revision, metadata, l.channelArg)
 	})
 	v, err := ph.collectVotes(ctx)
 	if err != nil {
 		return failed(opSetMetadata, l.key, err)
 	}
-	switch v.verdict() {
-	case granted:
+	switch v.Verdict() {
+	case quorum.Granted:
 		return nil
-	case refused:
+	case quorum.Refused:
 		why := v.error(opSetMetadata, l.key, ErrLockLost)
 		if l.endTerm(t, lost, why) {
 			l.m.undo(l.m.ctx, t.lease)
@@ -64,12 +67,12 @@ func (l *Lock) SetMetadata(ctx context.Context, metadata string) error {
 func (ph *phase) collectVotes(ctx context.Context) (*votes, error) {
 	v := &ph.votes
 	err := ph.collect(ctx, ph.timeout, func(a answer) bool {
-		if isWrongType(a.err) {
+		if transport.IsWrongType(a.err) {
 			a.err = nil // another program has overwritten the key
 		}
-		return v.count(a.node, a.value == int64(1), a.err) != undecided
+		return v.Count(a.node, a.value == int64(1), a.err) != quorum.Undecided
 	})
-	v.close(ph.unanswered)
+	v.Close(ph.unanswered)
 	return v, err
 }
 
@@ -78,20 +81,4 @@ func (ph *phase) collectVotes(ctx context.Context) (*votes, error) {
 type replacedMetadata struct {
 	revision uint64 // 0 if it was never replaced
 	text     string
-}
-
-// header returns the part of the stored value between the token and the metadata.
-func (m replacedMetadata) header(fence uint64) string {
-	return strconv.FormatUint(fence, 10) + "." + strconv.FormatUint(m.revision, 10)
-}
-
-// revisionOf returns the revision of the metadata in a stored value.
-func revisionOf(value string) uint64 {
-	if isBare(value) {
-		return 0
-	}
-	header, _, _ := strings.Cut(value[tokenLength+1:], ":")
-	_, number, _ := strings.Cut(header, ".")
-	revision, _ := strconv.ParseUint(number, 10, 64)
-	return revision
 }

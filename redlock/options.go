@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 )
 
 // MaxMetadata is the maximum size of the metadata of a lease, in bytes.
@@ -93,7 +95,7 @@ func (m *Manager) checkOptions(key string, o *lockOptions) error {
 	if o.attempts < 1 {
 		return invalid("WithAttempts", o.attempts, "TryLock tries at least once")
 	}
-	usable := validity(o.expiry, 0, m.cfg.DriftFactor)
+	usable := quorum.Validity(o.expiry, 0, m.cfg.DriftFactor)
 	if o.autoRenew && (o.renewEvery < time.Millisecond || o.renewEvery >= usable) {
 		return invalid("WithAutoRenew", o.renewEvery, fmt.Sprintf(
 			"the interval must be at least 1ms and below the validity of the lease, %v of %v", usable, o.expiry))

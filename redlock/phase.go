@@ -4,14 +4,17 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/schedule"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
 // phase sends one command to each node, all at once, and collects the answers.
 type phase struct {
 	m        *Manager
-	commands []command // by node
-	votes    votes     // for the collector
-	entry    entry     // wakes the phase when time is up
+	commands []transport.Command // by node
+	votes    votes               // for the collector
+	entry    schedule.Entry      // wakes the phase when time is up
 	start    time.Time
 	timeout  time.Duration // of each command, from the moment when it is sent
 	within   time.Duration // of the collector, less than timeout if the lease is short
@@ -24,7 +27,7 @@ type phase struct {
 	done        chan struct{}     // closed when collected is set, so that the collector is woken once and not by every answer
 	deadline    time.Time         // of the collector
 
-	singleCommand [1]command // with one node everything is in one piece of memory
+	singleCommand [1]transport.Command // with one node everything is in one piece of memory
 	singleAnswer  [1]answer
 }
 
@@ -39,36 +42,36 @@ type answer struct {
 func (ph *phase) init(m *Manager, timeout time.Duration) {
 	n := len(m.peers)
 	ph.m, ph.start, ph.timeout, ph.outstanding = m, time.Now(), timeout, n
-	ph.entry.handler = ph
-	ph.votes.init(n)
+	ph.entry.Handler = ph
+	ph.votes.Init(n)
 	ph.commands, ph.early = ph.singleCommand[:], ph.singleAnswer[:0]
 	if n != 1 {
-		ph.commands = make([]command, n)
+		ph.commands = make([]transport.Command, n)
 	}
 }
 
 // command returns the command for a node, which the caller still has to fill in. Its reply goes to handler.
-func (ph *phase) command(ctx context.Context, node int, handler replyHandler) *command {
+func (ph *phase) command(ctx context.Context, node int, handler transport.Handler) *transport.Command {
 	c := &ph.commands[node]
-	c.ctx, c.node, c.handler, c.sendBefore = ctx, node, handler, ph.start.Add(ph.timeout)
+	c.Ctx, c.Node, c.Handler, c.SendBefore = ctx, node, handler, ph.start.Add(ph.timeout)
 	return c
 }
 
 // broadcast sends a command to every node and does not wait for the answers. The function prepare fills in each
 // command. The end of ctx does not stop a command that was sent, because its outcome must be known.
-func (m *Manager) broadcast(ctx context.Context, prepare func(p *peer, c *command)) *phase {
+func (m *Manager) broadcast(ctx context.Context, prepare func(p *peer, c *transport.Command)) *phase {
 	ph := new(phase)
 	ph.init(m, m.cfg.OperationTimeout)
 	for i, p := range m.peers {
 		prepare(p, ph.command(ctx, i, ph))
 	}
 	for i, p := range m.peers {
-		p.submit(&ph.commands[i])
+		p.Submit(&ph.commands[i])
 	}
 	return ph
 }
 
-func (ph *phase) onReply(c *command, v any, err error) { ph.answer(answer{c.node, v, err}) }
+func (ph *phase) OnReply(c *transport.Command, v any, err error) { ph.answer(answer{c.Node, v, err}) }
 
 // answer takes the only answer of a node.
 func (ph *phase) answer(a answer) {
@@ -106,7 +109,7 @@ func (ph *phase) collect(ctx context.Context, within time.Duration, take func(an
 	if ph.begin(within, take) {
 		return nil
 	}
-	defer ph.m.schedule.remove(&ph.entry)
+	defer ph.m.schedule.Remove(&ph.entry)
 	var err error
 	select {
 	case <-ph.done:
@@ -133,44 +136,36 @@ func (ph *phase) begin(within time.Duration, take func(answer) bool) (enough boo
 		}
 	}
 	ph.done = make(chan struct{})
-	ph.m.schedule.set(&ph.entry, earlier(ph.deadline, ph.start.Add(ph.timeout)), 0)
+	ph.m.schedule.Set(&ph.entry, earlier(ph.deadline, ph.start.Add(ph.timeout)), 0)
 	return false
 }
 
 // unanswered returns the error of a node that has not answered when the phase has ended.
-func (ph *phase) unanswered(node int) error { return noAnswerTo(&ph.commands[node], ph.within) }
+func (ph *phase) unanswered(node int) error {
+	return transport.NoAnswerTo(&ph.commands[node], ph.within)
+}
 
 // limitTime ends the phase d after its start, if that is earlier. Only take may call it.
 func (ph *phase) limitTime(d time.Duration) {
 	ph.deadline = earlier(ph.deadline, ph.start.Add(d))
 	if ph.done != nil {
-		ph.m.schedule.set(&ph.entry, ph.deadline, 0)
+		ph.m.schedule.Set(&ph.entry, ph.deadline, 0)
 	}
 }
 
-// onDue wakes the collector if time is up, and waits on if a command was sent late.
-func (ph *phase) onDue() (then func()) {
+// OnDue wakes the collector if time is up, and waits on if a command was sent late.
+func (ph *phase) OnDue() (then func()) {
 	ph.mu.Lock()
 	defer ph.mu.Unlock()
 	if ph.collected {
 		return nil
 	}
-	if next := earlier(ph.deadline, lastSent(ph.commands).Add(ph.timeout)); time.Until(next) > 0 {
-		ph.m.schedule.set(&ph.entry, next, 0)
+	if next := earlier(ph.deadline, transport.LastSent(ph.commands).Add(ph.timeout)); time.Until(next) > 0 {
+		ph.m.schedule.Set(&ph.entry, next, 0)
 		return nil
 	}
 	ph.finish()
 	return nil
-}
-
-// lastSent returns when the last of the commands was sent; the zero Time if none was.
-func lastSent(commands []command) (last time.Time) {
-	for i := range commands {
-		if at := commands[i].sentAt(); at.After(last) {
-			last = at
-		}
-	}
-	return last
 }
 
 func earlier(a, b time.Time) time.Time {

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
 // Unlock releases the lease on every node. It deletes the key only where the token is its own, so it never touches the
@@ -46,32 +49,32 @@ func (l *Lock) release(ctx context.Context, t *term, s state) error {
 	}
 	defer l.m.endOperation()
 
-	undone := l.m.releaseOnAllNodes(ctx, t.lease)
+	undone := l.m.release(ctx, t.lease, func(int) bool { return true })
 	v, repliesLost := &undone.votes, 0
 	closed := undone.collect(context.Background(), l.m.cfg.OperationTimeout, func(a answer) bool {
-		if isWrongType(a.err) {
+		if transport.IsWrongType(a.err) {
 			a.err = nil // there is a key of another type: the lease is gone
 		}
 		if errors.Is(a.err, errReplyLost) {
 			repliesLost++
 		}
 		deleted, _ := a.value.(bool)
-		if v.count(a.node, deleted, a.err) == granted && v.granted == l.m.Quorum() && undone.outstanding > 0 {
+		if v.Count(a.node, deleted, a.err) == quorum.Granted && v.Granted == l.m.Quorum() && undone.outstanding > 0 {
 			undone.limitTime(max(2*time.Since(undone.start), minReleaseTime))
 		}
 		return false
 	})
-	v.failUnanswered(func(int) error { return errUnanswered })
+	v.FailUnanswered(func(int) error { return errUnanswered })
 	t.lease.withdrawCreates() // not earlier: a SET that succeeds meanwhile proves that nobody else has the lease
 
 	switch {
-	case s == held && closed != nil && v.granted < l.m.Quorum():
+	case s == held && closed != nil && v.Granted < l.m.Quorum():
 		return failed("release", l.key, closed)
-	case s == lost || v.granted+repliesLost < l.m.Quorum():
+	case s == lost || v.Granted+repliesLost < l.m.Quorum():
 		return v.error("release", l.key, ErrLockLost)
-	case v.granted < l.m.Quorum():
+	case v.Granted < l.m.Quorum():
 		return v.error("release", l.key, ErrInconclusive)
-	case v.failed > repliesLost:
+	case v.Failed > repliesLost:
 		return v.error("release", l.key, nil)
 	default:
 		if log := l.m.cfg.Logger.V(1); log.Enabled() {

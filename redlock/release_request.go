@@ -3,6 +3,10 @@ package redlock
 import (
 	"context"
 	"errors"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 const opRequestRelease = "request release"
@@ -35,14 +39,14 @@ func (m *Manager) RequestRelease(ctx context.Context, key string) error {
 	if s.isBare() {
 		return failed(opRequestRelease, key, ErrBareLease)
 	}
-	ph := m.broadcast(ctx, func(_ *peer, c *command) { c.callScript(requestScript, []any{key}, s.leadingToken) })
+	ph := m.broadcast(ctx, func(_ *peer, c *transport.Command) { c.CallScript(wire.Request, []any{key}, s.leadingToken) })
 	v, err := ph.collectVotes(ctx)
 	switch {
 	case err != nil:
 		return failed(opRequestRelease, key, err)
-	case v.verdict() == granted:
+	case v.Verdict() == quorum.Granted:
 		return nil
-	case v.verdict() == refused:
+	case v.Verdict() == quorum.Refused:
 		return failed(opRequestRelease, key, ErrNotHeld)
 	default:
 		return v.error(opRequestRelease, key, ErrInconclusive)
@@ -52,7 +56,7 @@ func (m *Manager) RequestRelease(ctx context.Context, key string) error {
 // isBare reports whether the value of the lease is only the token.
 func (s *readingTally) isBare() bool {
 	for _, r := range s.readings[s.leadingToken] {
-		if !isBare(r.value) {
+		if wire.Decode(r.value).Form != wire.Bare {
 			return false
 		}
 	}

@@ -3,7 +3,10 @@ package redlock
 import (
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
 // advanceRenewal continues the renewal, or begins an automatic one that is due. The caller holds Lock.mu, and must call
@@ -58,7 +61,7 @@ func (t *term) startAttempt(now boottime.Instant) (send func()) {
 	t.unanswered = append(t.unanswered, a)
 	return func() {
 		for i := range a.commands {
-			l.m.peers[i].submit(&a.commands[i])
+			l.m.peers[i].Submit(&a.commands[i])
 		}
 	}
 }
@@ -67,19 +70,19 @@ func (t *term) startAttempt(now boottime.Instant) (send func()) {
 func (t *term) decide(now boottime.Instant) (then func()) {
 	r := t.renewal
 	a := r.attempt
-	switch a.votes.verdict() {
-	case granted:
+	switch a.votes.Verdict() {
+	case quorum.Granted:
 		if a.trustedTTL() >= a.ttl {
 			return t.renewed(a)
 		}
 		t.confirmShorter(a, now)
-		if a.votes.pending() == 0 {
+		if a.votes.Pending() == 0 {
 			return t.retryForFullTTL(now)
 		}
 		return nil
-	case refused:
+	case quorum.Refused:
 		return t.l.loseByRenewal(t, r)
-	case unknown:
+	case quorum.Unknown:
 		return t.handleInconclusive(now)
 	default:
 		return nil
@@ -90,7 +93,7 @@ func (t *term) decide(now boottime.Instant) (then func()) {
 // attempt waits for the other nodes, which may allow the full TTL, for a part of the validity. The caller holds Lock.mu.
 func (t *term) confirmShorter(a *renewAttempt, now boottime.Instant) {
 	valid := t.l.m.Validity(a.trustedTTL())
-	if a.votes.refused > 0 { // by a node that had the lease for longer, perhaps
+	if a.votes.Refused > 0 { // by a node that had the lease for longer, perhaps
 		t.capValidity(a.from, valid)
 	}
 	t.extendValidity(a.from, valid)
@@ -122,15 +125,15 @@ func (t *term) handleTimeout(now boottime.Instant) (then func()) {
 	if r.retryFor > 0 {
 		last = earlier(last, t.from.Mono().Add(r.retryFor))
 	}
-	later := earlier(lastSent(a.commands).Add(bound), last)
-	if later.After(now.Mono()) && a.votes.verdict() != granted {
+	later := earlier(transport.LastSent(a.commands).Add(bound), last)
+	if later.After(now.Mono()) && a.votes.Verdict() != quorum.Granted {
 		r.dueAt = later // a command was sent late
 		return nil
 	}
-	switch a.votes.close(func(node int) error { return noAnswerTo(&a.commands[node], min(bound, now.Sub(a.from))) }) {
-	case refused:
+	switch a.votes.Close(func(node int) error { return transport.NoAnswerTo(&a.commands[node], min(bound, now.Sub(a.from))) }) {
+	case quorum.Refused:
 		return t.l.loseByRenewal(t, r)
-	case granted:
+	case quorum.Granted:
 		return t.retryForFullTTL(now)
 	}
 	return t.handleInconclusive(now)
@@ -198,5 +201,5 @@ func (l *Lock) loseByRenewal(t *term, r *renewal) (then func()) {
 
 // renewRetryDelay returns the time between two attempts of a renewal.
 func (l *Lock) renewRetryDelay() time.Duration {
-	return jittered(min(l.m.cfg.RetryDelay, l.opts.expiry/50))
+	return backoff.Jittered(min(l.m.cfg.RetryDelay, l.opts.expiry/50))
 }

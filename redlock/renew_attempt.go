@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // renewAttempt sends the command of a renewal to all nodes. Its fields are guarded by Lock.mu.
@@ -15,11 +18,11 @@ type renewAttempt struct {
 	ttl  time.Duration
 
 	votes      votes
-	commands   []command
+	commands   []transport.Command
 	unanswered int             // nodes whose answer is not there yet
 	nodes      []attemptOnNode // by node
 
-	singleCommand [1]command
+	singleCommand [1]transport.Command
 	singleNode    [1]attemptOnNode
 }
 
@@ -33,28 +36,28 @@ type attemptOnNode struct {
 func (t *term) newAttempt(now boottime.Instant, ttl time.Duration) *renewAttempt {
 	n := len(t.l.m.peers)
 	a := &renewAttempt{t: t, from: now, ttl: ttl, unanswered: n}
-	a.votes.init(n)
+	a.votes.Init(n)
 	a.commands, a.nodes = a.singleCommand[:], a.singleNode[:]
 	if n != 1 {
-		a.commands, a.nodes = make([]command, n), make([]attemptOnNode, n)
+		a.commands, a.nodes = make([]transport.Command, n), make([]attemptOnNode, n)
 	}
 	ms := t.l.expiryArg
 	if ttl != t.l.opts.expiry {
-		ms = milliseconds(ttl)
+		ms = wire.Milliseconds(ttl)
 	}
 	for i := range a.commands {
 		c := &a.commands[i]
-		c.node, c.urgent, c.handler = i, true, a
-		c.ctx, c.sendBefore = context.Background(), t.until.Mono()
-		c.callScript(renewScript, []any{t.l.keyArg}, t.lease.tokenArg, ms)
+		c.Node, c.Urgent, c.Handler = i, true, a
+		c.Ctx, c.SendBefore = context.Background(), t.until.Mono()
+		c.CallScript(wire.Renew, []any{t.l.keyArg}, t.lease.tokenArg, ms)
 		a.nodes[i].trusted, a.nodes[i].creates = t.trustedTTL(i, ttl), t.lease.createsAnswered(i)
 	}
 	return a
 }
 
-// onReply takes the answer of one node, which may come late.
-func (a *renewAttempt) onReply(c *command, v any, err error) {
-	if isWrongType(err) {
+// OnReply takes the answer of one node, which may come late.
+func (a *renewAttempt) OnReply(c *transport.Command, v any, err error) {
+	if transport.IsWrongType(err) {
 		v, err = nil, nil // there is a key of another type: the lease is gone
 	}
 	if v == int64(2) { // renewed, and its release is requested
@@ -62,22 +65,22 @@ func (a *renewAttempt) onReply(c *command, v any, err error) {
 		v = int64(1)
 	}
 	l, yes := a.t.l, v == int64(1)
-	if yes && l.m.cfg.RestartGuard && !a.t.lease.hasPassedGuard(c.node) {
-		l.m.peers[c.node].guard(c.ctx, l, func(err error) { // it got the lease after a restart
+	if yes && l.m.cfg.RestartGuard && !a.t.lease.hasPassedGuard(c.Node) {
+		l.m.peers[c.Node].guard(c.Ctx, l, func(err error) { // it got the lease after a restart
 			if err == nil {
-				a.t.lease.setGuardPassed(c.node)
+				a.t.lease.setGuardPassed(c.Node)
 			}
-			a.recordAnswer(c.node, true, err)
+			a.recordAnswer(c.Node, true, err)
 		})
 		return
 	}
-	a.recordAnswer(c.node, yes, err)
+	a.recordAnswer(c.Node, yes, err)
 }
 
 func (a *renewAttempt) recordAnswer(node int, yes bool, err error) {
 	t := a.t
 	t.l.mu.Lock()
-	if !t.l.m.peers[node].sendsOnce() || err != nil && !notExecuted(err) && !isGuarded(err) {
+	if !t.l.m.peers[node].SendsOnce() || err != nil && !transport.NotExecuted(err) && !isGuarded(err) {
 		t.noteMayArrive(node, a)
 	}
 	a.nodes[node].answered = true
@@ -88,10 +91,10 @@ func (a *renewAttempt) recordAnswer(node int, yes bool, err error) {
 	switch r := t.renewal; {
 	case t.state != held:
 	case r != nil && r.attempt == a:
-		a.votes.count(node, yes, err)
+		a.votes.Count(node, yes, err)
 		then = t.decide(boottime.Now())
 		t.reschedule()
-	case err == nil && !yes && a.votes.verdict() == granted:
+	case err == nil && !yes && a.votes.Verdict() == quorum.Granted:
 		then = t.healNodes(a, []int{node})
 	}
 	t.l.mu.Unlock()
@@ -140,12 +143,12 @@ func (a *renewAttempt) trustedTTL() time.Duration {
 		return a.nodes[0].trusted
 	}
 	ttls := make([]time.Duration, 0, len(a.nodes))
-	for i, v := range a.votes.nodes {
-		if v.answered && !v.denied && v.err == nil {
+	for i, v := range a.votes.Nodes {
+		if v.Answered && !v.Denied && v.Err == nil {
 			ttls = append(ttls, a.nodes[i].trusted)
 		}
 	}
-	return atQuorum(ttls, len(a.nodes))
+	return quorum.Reached(ttls, len(a.nodes))
 }
 
 // removeAnswered removes an attempt that every node has answered from the list. The caller holds Lock.mu.

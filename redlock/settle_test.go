@@ -73,8 +73,8 @@ func TestPendingReleasesAreBounded(t *testing.T) {
 		s := &m.peers[2].settler
 		for i := range maxPendingReleases + 10 {
 			l := newLease(m.NewLock(strconv.Itoa(i)), 3)
-			s.add(m, l)
-			s.add(m, l) // the same
+			s.add(l)
+			s.add(l) // the same
 		}
 		if n := pending(); n != maxPendingReleases {
 			t.Errorf("%d pending, want %d", n, maxPendingReleases)

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/redlock/internal/schedule"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // term is the time of one lease of a Lock, from its acquisition to its loss or release. Its fields are guarded by
@@ -23,7 +25,7 @@ type term struct {
 	lost     chan struct{} // closed on loss
 	contexts map[*context.CancelCauseFunc]struct{}
 
-	entry      entry           // in the schedule: for the renewal, and for the end of the validity
+	entry      schedule.Entry  // in the schedule: for the renewal, and for the end of the validity
 	renewAt    time.Time       // when the next automatic renewal is due
 	renewSlack time.Duration   // how much earlier it may be sent, together with others
 	renewal    *renewal        // in progress; nil if none is
@@ -53,10 +55,14 @@ func (s state) cause() error {
 
 // value returns the value of the key.
 func (t *term) value() string {
-	if t.metadata.revision > 0 {
-		return t.lease.token + ":" + t.metadata.header(t.fence) + ":" + t.metadata.text
+	v := wire.Value{Form: wire.Full, Token: t.lease.token, Fence: t.fence, Metadata: t.l.opts.metadata}
+	switch {
+	case t.metadata.revision > 0:
+		v.Revision, v.Metadata = t.metadata.revision, t.metadata.text
+	case t.l.opts.bare():
+		v.Form = wire.Bare
 	}
-	return encodeValue(t.lease.token, t.fence, t.l.opts.metadata, t.l.opts.bare())
+	return v.Encode()
 }
 
 // current returns the latest term and its state, by the clock.
@@ -96,7 +102,7 @@ func (l *Lock) hold(t *term, valid time.Duration) bool {
 		t.request = l.term.request
 	}
 	l.term = t
-	t.entry.handler = t
+	t.entry.Handler = t
 	t.scheduleRenewal(t.from, l.opts.expiry)
 	t.reschedule()
 	l.reporter.acquired(t)
@@ -127,7 +133,7 @@ func (t *term) extendValidity(from boottime.Instant, valid time.Duration) bool {
 	return true
 }
 
-// reschedule sets when the schedule calls onDue: when the renewal has something to do, and at the end of the validity.
+// reschedule sets when the schedule calls OnDue: when the renewal has something to do, and at the end of the validity.
 // The caller holds l.mu.
 func (t *term) reschedule() {
 	if t.state != held {
@@ -144,11 +150,11 @@ func (t *term) reschedule() {
 	} else if t.l.m.ctx.Err() == nil {
 		sooner(t.renewAt, t.renewSlack)
 	}
-	t.l.m.schedule.set(&t.entry, at, slack)
+	t.l.m.schedule.Set(&t.entry, at, slack)
 }
 
-// onDue renews the lease if a renewal is due, and ends the term if its validity is over.
-func (t *term) onDue() (then func()) {
+// OnDue renews the lease if a renewal is due, and ends the term if its validity is over.
+func (t *term) OnDue() (then func()) {
 	t.l.mu.Lock()
 	defer t.l.mu.Unlock()
 	now := boottime.Now()
@@ -170,7 +176,7 @@ func (t *term) end(s state, why error) bool {
 		return false
 	}
 	t.state, t.endErr = s, why
-	t.l.m.schedule.remove(&t.entry)
+	t.l.m.schedule.Remove(&t.entry)
 	r := t.renewal
 	if r != nil {
 		r.finish(t, s.cause())

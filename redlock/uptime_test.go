@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
 // A server's uptime depends on its clock, which may be set forward. So the guard also measures the time since it first saw the
@@ -12,7 +14,7 @@ import (
 func TestGuardDoesNotTrustTheClockOfARestartedServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const ttl = 10 * time.Second
-		p := new(peer)
+		p := &peer{Node: new(transport.Node)}
 		judge := func(uptime string) error { return p.checkUptime(uptime, nil, ttl) }
 		if err := judge("5000 aaaa"); err != nil {
 			t.Error("the first run that is seen, which has been up for long: ", err)

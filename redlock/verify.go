@@ -1,22 +1,12 @@
 package redlock
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strconv"
-	"strings"
-	"time"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/inspect"
 )
-
-// oldestVersion is the first major version of Redis that has SET with KEEPTTL, which scripts need.
-const oldestVersion = 6
-
-// clockTolerance is the largest difference between the clocks of two servers that Verify accepts. Leases do not compare clocks,
-// but if somebody corrects such a clock in one step, leases can expire early.
-const clockTolerance = time.Second
 
 // Verify checks whether the nodes are set up to keep leases. It returns nil if they are. Otherwise it joins an error for every
 // fault, with the index of the node and what to do. The faults are:
@@ -46,180 +36,16 @@ func (m *Manager) Verify(ctx context.Context) error {
 	defer cancel()
 	defer context.AfterFunc(m.ctx, cancel)()
 
-	answered := make([][]*server, len(m.peers))
-	faults := make([]error, len(m.peers)) // of nodes that cannot be reached
-	for i := range faults {
-		faults[i] = describeFault(i, "", noAnswer{within: maxQuestions * m.cfg.OperationTimeout})
+	in := inspect.Inspection{
+		Timeout: m.cfg.OperationTimeout, Spawn: m.spawn, Logger: m.cfg.Logger,
+		NeedsPersistence: !m.cfg.RestartGuard || m.fenced.Load(),
 	}
-	m.inspectAll(ctx, func(node int, servers []*server, err error) {
-		answered[node], faults[node] = servers, describeFault(node, "", err)
-	})
+	for _, p := range m.peers {
+		in.Nodes = append(in.Nodes, p.client)
+	}
+	faults := in.Faults(ctx)
 	if err := m.checkReady(ctx); err != nil {
 		return fmt.Errorf("redlock: verify: %w", err)
 	}
-	servers := slices.Concat(answered...)
-	for _, s := range servers {
-		faults = append(faults, s.faults(m)...)
-	}
-	return errors.Join(slices.Concat(faults, dependentNodes(servers), clockFaults(servers))...)
-}
-
-// inspectAll inspects all nodes at once, and calls take with each result, until the timeout or the end of ctx.
-func (m *Manager) inspectAll(ctx context.Context, take func(node int, servers []*server, err error)) {
-	type report struct {
-		node    int
-		servers []*server
-		err     error
-	}
-	reports := make(chan report, len(m.peers))
-	asked := 0
-	for _, p := range m.peers {
-		if m.spawn(func() {
-			servers, err := p.inspect(ctx, m)
-			reports <- report{p.index, servers, err}
-		}) {
-			asked++
-		}
-	}
-	timer := time.NewTimer(maxQuestions * m.cfg.OperationTimeout)
-	defer timer.Stop()
-	for range asked {
-		select {
-		case r := <-reports:
-			take(r.node, r.servers, r.err)
-		case <-timer.C:
-			return
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-// describeFault adds the node, and the address of its server if it has several, to err. It returns nil if err is nil.
-func describeFault(node int, addr string, err error) error {
-	switch {
-	case err == nil:
-		return nil
-	case addr != "":
-		return fmt.Errorf("redlock: node %d (%s): %w", node, addr, err)
-	default:
-		return fmt.Errorf("redlock: node %d: %w", node, err)
-	}
-}
-
-// faults returns the faults of this server alone.
-func (s *server) faults(m *Manager) (faults []error) {
-	fault := func(format string, args ...any) {
-		faults = append(faults, describeFault(s.node, s.addr, fmt.Errorf(format, args...)))
-	}
-	if s.err != nil {
-		fault("%w", s.err)
-	}
-	if s.scripts != nil {
-		fault("scripts, which renew and release leases, do not run there: %w", withAdvice(s.scripts))
-	}
-	if s.plain && s.info["cluster_enabled"] == "1" {
-		fault("it is a node of a Redis Cluster, and its client does not follow the slots: use redis.NewClusterClient, or a server that is not part of one")
-	}
-	if s.info["role"] == "slave" {
-		fault("it is a replica of %s:%s: a lease needs the primary", s.info["master_host"], s.info["master_port"])
-	}
-	if v := s.info["redis_version"]; tooOld(v) {
-		fault("its version is %s: scripts need Redis %d.0 or later", v, oldestVersion)
-	}
-	if limit, policy := s.info["maxmemory"], s.info["maxmemory_policy"]; policy != "" && policy != "noeviction" && limit != "" && limit != "0" {
-		fault("its maxmemory-policy is %s, with a maxmemory of %s bytes: it may evict leases; set noeviction", policy, limit)
-	}
-	if !m.cfg.RestartGuard || m.fenced.Load() {
-		if err := s.persistenceFault(m.Mode()); err != nil {
-			fault("%w", err)
-		}
-	}
-	return faults
-}
-
-// persistenceFault returns an error if a restart of the server loses more than the mode allows.
-func (s *server) persistenceFault(mode Mode) error {
-	aof, known := s.info["aof_enabled"]
-	save, asked := s.config["save"]
-	fsync := s.config["appendfsync"]
-	switch {
-	case !known:
-		return nil
-	case aof == "0" && mode == ModeRedlock:
-		return errors.New("its appendonly is no: after a restart it can grant leases and fencing tokens again that it has granted before; " +
-			"set appendonly yes and appendfsync always")
-	case aof == "0" && asked && save == "":
-		return errors.New("it has no persistence (appendonly no, no save): a restart forgets all leases and counters; " +
-			"set appendonly yes and appendfsync always")
-	case mode == ModeRedlock && fsync != "" && fsync != "always":
-		return fmt.Errorf("its appendfsync is %s: a crash forgets what it has just acknowledged; set appendfsync always", fsync)
-	}
-	return nil
-}
-
-// tooOld reports whether a version such as "7.0.15" is before the oldest supported one. It reports false for other texts.
-func tooOld(version string) bool {
-	major, _, _ := strings.Cut(version, ".")
-	n, err := strconv.Atoi(major)
-	return err == nil && n < oldestVersion
-}
-
-// dependentNodes returns a fault for every pair of nodes that are not independent.
-func dependentNodes(servers []*server) (faults []error) {
-	type pair [2]int
-	reported := make(map[pair]bool)
-	for i, b := range servers {
-		for _, a := range servers[:i] {
-			nodes := pair{a.node, b.node}
-			if a.node == b.node || reported[nodes] {
-				continue
-			}
-			if why := dependency(a, b); why != "" {
-				reported[nodes] = true
-				faults = append(faults, describeFault(b.node, b.addr, fmt.Errorf("%s node %d: every node must be an independent Redis primary", why, a.node)))
-			}
-		}
-	}
-	return faults
-}
-
-// dependency returns why two servers of different nodes are not independent, or "" if they are.
-func dependency(a, b *server) string {
-	if id := a.info["run_id"]; id != "" && id == b.info["run_id"] {
-		return "it is the same server as"
-	}
-	// Members may still list one that has left, so an ID that both list proves nothing.
-	if a.cluster != nil && b.cluster != nil && (a.cluster.members[b.cluster.id] || b.cluster.members[a.cluster.id]) {
-		return "it belongs to the same Redis Cluster as"
-	}
-	return ""
-}
-
-// clockFaults returns a fault for every server whose clock differs from the median.
-func clockFaults(servers []*server) (faults []error) {
-	var timed []*server
-	for _, s := range servers {
-		if s.clock != nil {
-			timed = append(timed, s)
-		}
-	}
-	if len(timed) == 0 {
-		return nil
-	}
-	byClock := slices.SortedFunc(slices.Values(timed), func(a, b *server) int { return cmp.Compare(a.clock.ahead, b.clock.ahead) })
-	median := byClock[(len(byClock)-1)/2]
-	for _, s := range timed {
-		ahead, margin := s.clock.ahead-median.clock.ahead, s.clock.margin+median.clock.margin
-		if ahead.Abs()-margin <= clockTolerance {
-			continue
-		}
-		which := "ahead of"
-		if ahead < 0 {
-			which = "behind"
-		}
-		faults = append(faults, describeFault(s.node, s.addr, fmt.Errorf(
-			"its clock is %v %s that of node %d: let NTP slew both", ahead.Abs().Round(time.Millisecond), which, median.node)))
-	}
-	return faults
+	return errors.Join(faults...)
 }

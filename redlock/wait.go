@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
 // Lock acquires the lease, and waits until ctx ends if another holder has it. It does not poll: the release wakes it,
@@ -125,7 +127,7 @@ func (l *Lock) passwordRefusedTooLong(err error, since *time.Time) bool {
 	refused := 0
 	if errors.As(err, &q) {
 		for _, e := range q.NodeErrors {
-			if isUnauthenticated(e) {
+			if transport.IsUnauthenticated(e) {
 				refused++
 			}
 		}

@@ -1,4 +1,4 @@
-package redlock
+package transport
 
 import (
 	"context"
@@ -12,7 +12,8 @@ import (
 // This file sends a batch through the client, and passes on the replies.
 
 type (
-	processor interface {
+	// Processor is a client that can send any command.
+	Processor interface {
 		Process(ctx context.Context, cmd redis.Cmder) error
 	}
 	pipeliner interface {
@@ -27,10 +28,11 @@ type noRetry struct{ *redis.Cmd }
 func (noRetry) NoRetry() bool { return true }
 
 // execute sends commands to the node, in a pipeline if there are several. It returns when they are answered.
-func (s *sender) execute(commands []*command) {
+func (s *sender) execute(commands []*Command) {
 	ctx := s.contexts.forBatch(commands)
-	single, isProcessor := s.node.(processor)
-	p, isPipeliner := s.node.(pipeliner)
+	s.health.noteSend()
+	single, isProcessor := s.client.(Processor)
+	p, isPipeliner := s.client.(pipeliner)
 	if !isProcessor || !isPipeliner || s.clientBatches || len(commands) == 1 && commands[0].ttl == nil {
 		for _, c := range commands {
 			s.executeOne(ctx, single, c)
@@ -50,11 +52,11 @@ func (s *sender) execute(commands []*command) {
 	}
 }
 
-func (s *sender) executeOne(ctx context.Context, node processor, c *command) {
+func (s *sender) executeOne(ctx context.Context, node Processor, c *Command) {
 	if node == nil {
-		v, err := c.runOnBasicNode(ctx, s.node)
-		if err = withoutToken(err, c.secret); err != nil && !errors.Is(err, redis.Nil) && !isPermanent(err) {
-			err = repeatedError{err}
+		v, err := c.runOnBasicNode(ctx, s.client)
+		if err = withoutToken(err, c.secret); err != nil && !errors.Is(err, redis.Nil) && !IsPermanent(err) {
+			err = Uncertain(err)
 		}
 		s.deliver(c, v, err)
 		return
@@ -68,17 +70,17 @@ func (s *sender) executeOne(ctx context.Context, node processor, c *command) {
 
 // complete passes on the reply to c, or sends c again: a script that the server does not know, in full; a read whose
 // connection broke, over another one. The error is that of the whole batch.
-func (s *sender) complete(c *command, batchErr error) {
+func (s *sender) complete(c *Command, batchErr error) {
 	v, err := c.cmd.Result()
 	if err == nil && v == nil {
 		err = batchErr // a hook of the client ended the batch without an answer
 	}
 	switch {
 	case c.script != nil && hasCode(err, "NOSCRIPT"):
-		c.cmd, c.script = c.script.evalCommand(c.cmd), nil
-	case c.retryable && isBrokenConnection(err):
-		c.retryable = false
-		c.cmd = redis.NewCmd(c.ctx, c.cmd.Args()...)
+		c.cmd, c.script = evalCommand(c.script, c.cmd), nil
+	case c.Retryable && isBrokenConnection(err):
+		c.Retryable = false
+		c.cmd = redis.NewCmd(c.Ctx, c.cmd.Args()...)
 		if c.isScript() {
 			c.cmd.SetFirstKeyPos(3)
 		}
@@ -90,26 +92,28 @@ func (s *sender) complete(c *command, batchErr error) {
 	s.submit(c)
 }
 
-func (s *sender) deliver(c *command, v any, err error) {
+func (s *sender) deliver(c *Command, v any, err error) {
 	if errors.Is(err, redis.Nil) {
 		v, err = nil, nil
 	}
-	if isAnswer := err == nil || isReply(err); s.answering.Load() != isAnswer {
+	isAnswer := err == nil || IsReply(err)
+	s.health.noteResult(isAnswer)
+	if s.answering.Load() != isAnswer {
 		s.answering.Store(isAnswer)
 		if isAnswer {
-			s.onRecovery()
+			s.OnRecovery()
 		}
 	}
 	if err != nil {
-		if !isReply(err) {
+		if !IsReply(err) {
 			s.onNoAnswer()
 		}
-		if _, ok := s.node.(clusterClient); ok && hasCode(err, "MOVED") {
+		if _, ok := s.client.(clusterClient); ok && hasCode(err, "MOVED") {
 			err = errRedirected
 		}
 		err = withoutToken(err, c.secret)
 	}
-	c.handler.onReply(c, v, err)
+	c.Handler.OnReply(c, v, err)
 }
 
 // sendContexts makes the contexts under which commands are sent. They last for one OperationTimeout at least, as long
@@ -134,18 +138,18 @@ func newSendContexts(timeout time.Duration) *sendContexts {
 
 // forBatch returns the context for commands that are sent together. A command that is sent alone has the values of its
 // caller's context, for the hooks of the client.
-func (s *sendContexts) forBatch(commands []*command) context.Context {
+func (s *sendContexts) forBatch(commands []*Command) context.Context {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if now := time.Now(); s.shared == nil || now.Sub(s.createdAt) > s.timeout/2 {
 		s.shared, s.cancel = context.WithTimeout(s.parent, s.timeout+s.timeout/2)
 		s.createdAt = now
 	}
-	if len(commands) != 1 || commands[0].ctx == nil {
+	if len(commands) != 1 || commands[0].Ctx == nil {
 		return s.shared
 	}
 	c := commands[0]
-	c.sendContext = valueContext{s.shared, c.ctx}
+	c.sendContext = valueContext{s.shared, c.Ctx}
 	return &c.sendContext
 }
 

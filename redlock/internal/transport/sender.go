@@ -1,7 +1,7 @@
-package redlock
+package transport
 
 import (
-	"context"
+	"errors"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -46,20 +46,14 @@ const (
 
 // sender sends commands to one node, or to one primary of a Cluster. It is safe for concurrent use.
 type sender struct {
-	node          Node
-	ctx           context.Context // ends when Close begins
-	spawn         func(func()) bool
-	contexts      *sendContexts
-	onNoAnswer    func()        // called when a command got no answer
-	onRecovery    func()        // called for the first answer after that
+	*Node
 	capacity      int           // batches in flight
 	maxBatch      int           // commands in a batch
 	maxSpacing    time.Duration // between the starts of two batches, while fewer than capacity are in flight
 	clientBatches bool          // every command is sent alone, because the client batches them
 
-	direct    *directClient // for commands that the caller sends; nil unless the node is a *redis.Client
-	answering atomic.Bool   // the node answered the last command
-	batching  atomic.Bool   // the last batch had more than one command
+	answering atomic.Bool // the node answered the last command
+	batching  atomic.Bool // the last batch had more than one command
 
 	sendBatchesFunc func() // sendBatches, as a value
 
@@ -76,11 +70,11 @@ type sender struct {
 }
 
 // submit queues c. It does not block.
-func (s *sender) submit(c *command) {
+func (s *sender) submit(c *Command) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	q := &s.ordinary
-	if c.urgent {
+	if c.Urgent {
 		q = &s.urgent
 	}
 	if q.len() >= maxQueued {
@@ -91,36 +85,14 @@ func (s *sender) submit(c *command) {
 	s.startIfDue()
 }
 
-// reject answers commands that are not sent. It does so in a goroutine, because the caller may hold a lock that onReply
+// reject answers commands that are not sent. It does so in a goroutine, because the caller may hold a lock that OnReply
 // needs.
-func reject(why error, commands ...*command) {
+func reject(why error, commands ...*Command) {
 	go func() {
 		for _, c := range commands {
-			c.handler.onReply(c, nil, why)
+			c.Handler.OnReply(c, nil, why)
 		}
 	}()
-}
-
-// sendInline sends c in the goroutine of the caller, and returns when c is answered. That saves two switches between
-// goroutines, a third of the time of a lone command. If the node did not answer the last command, or is busy,
-// sendInline queues c instead, like submit. The caller must be ready to wait for the OperationTimeout.
-func (s *sender) sendInline(c *command) {
-	s.mu.Lock()
-	now := time.Now()
-	if s.direct == nil || c.ttl != nil || !s.answering.Load() || s.inFlight > 0 || s.queued() > 0 || c.markSent(now) != nil {
-		s.mu.Unlock()
-		s.submit(c)
-		return
-	}
-	s.inFlight, s.lastStart = 1, now
-	s.mu.Unlock()
-	s.executeOne(s.contexts.forBatch([]*command{c}), s.direct, c)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.inFlight--
-	if s.queued() > 0 {
-		s.startIfDue() // commands that came meanwhile
-	}
 }
 
 // startIfDue starts a batch, now or when the spacing allows it. The caller holds s.mu, and something is queued.
@@ -163,19 +135,19 @@ func (s *sender) start() {
 		s.more <- true
 		return
 	}
-	if !s.spawn(s.sendBatchesFunc) {
+	if !s.Spawn(s.sendBatchesFunc) {
 		s.inFlight--
-		reject(errSenderClosed, s.popAll()...)
+		reject(errors.Join(errNotSent, s.ErrClosed), s.popAll()...)
 	}
 }
 
 // sendBatches sends one batch after the other, for as long as there are commands.
 func (s *sender) sendBatches() {
-	var few [4]*command
+	var few [4]*Command
 	b := batch{commands: few[:0]}
 	for s.next(&b) {
 		for _, r := range b.rejected {
-			r.c.handler.onReply(r.c, nil, r.why)
+			r.c.Handler.OnReply(r.c, nil, r.why)
 		}
 		if len(b.commands) > 0 {
 			s.execute(b.commands)
@@ -185,14 +157,14 @@ func (s *sender) sendBatches() {
 
 // batch is what is sent in one round trip.
 type batch struct {
-	commands []*command
+	commands []*Command
 	rejected []rejection
 	sent     time.Time
 }
 
 // rejection is a command that must not be sent any more.
 type rejection struct {
-	c   *command
+	c   *Command
 	why error
 }
 
@@ -236,7 +208,7 @@ func (s *sender) next(b *batch) bool {
 // the client needs. The caller holds s.mu, which is free meanwhile.
 func (s *sender) waitForMore() (more bool) {
 	s.inFlight--
-	if s.idle || s.ctx.Err() != nil {
+	if s.idle || s.Closing.Err() != nil {
 		return false
 	}
 	s.idle = true
@@ -257,7 +229,7 @@ func (s *sender) endIdle() {
 	if !s.idle {
 		return
 	}
-	if rest := idleSenderTimeout - time.Since(s.lastStart); rest > 0 && s.ctx.Err() == nil {
+	if rest := idleSenderTimeout - time.Since(s.lastStart); rest > 0 && s.Closing.Err() == nil {
 		s.idleTimer = time.AfterFunc(rest, s.endIdle)
 		return
 	}
@@ -267,14 +239,14 @@ func (s *sender) endIdle() {
 
 func (s *sender) queued() int { return s.urgent.len() + s.ordinary.len() }
 
-func (s *sender) pop() *command {
+func (s *sender) pop() *Command {
 	if s.urgent.len() > 0 {
 		return s.urgent.pop()
 	}
 	return s.ordinary.pop()
 }
 
-func (s *sender) popAll() (all []*command) {
+func (s *sender) popAll() (all []*Command) {
 	for s.queued() > 0 {
 		all = append(all, s.pop())
 	}
@@ -283,13 +255,13 @@ func (s *sender) popAll() (all []*command) {
 
 // commandQueue is a queue that reuses its memory.
 type commandQueue struct {
-	items []*command
+	items []*Command
 	head  int // items before it have been taken
 }
 
 func (q *commandQueue) len() int { return len(q.items) - q.head }
 
-func (q *commandQueue) push(c *command) {
+func (q *commandQueue) push(c *Command) {
 	if len(q.items) == cap(q.items) && q.head > len(q.items)/2 { // a busy queue is never empty
 		n := copy(q.items, q.items[q.head:])
 		clear(q.items[n:])
@@ -298,7 +270,7 @@ func (q *commandQueue) push(c *command) {
 	q.items = append(q.items, c)
 }
 
-func (q *commandQueue) pop() *command {
+func (q *commandQueue) pop() *Command {
 	c := q.items[q.head]
 	q.items[q.head] = nil
 	if q.head++; q.head == len(q.items) {

@@ -1,4 +1,5 @@
-package redlock
+// Package inspect asks Redis servers how they are set up, and reports what endangers leases.
+package inspect
 
 import (
 	"context"
@@ -9,11 +10,68 @@ import (
 	"sync"
 	"time"
 
+	"github.com/go-logr/logr"
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
 // maxQuestions is the largest number of commands for one server, including one for the topology of a Cluster.
 const maxQuestions = 6
+
+// Inspection says which nodes to ask, and what their leases need.
+type Inspection struct {
+	Nodes   []transport.Client
+	Timeout time.Duration     // of each question
+	Spawn   func(func()) bool // starts a goroutine, or reports false
+	Logger  logr.Logger       // gets the questions that were refused
+
+	NeedsPersistence bool
+}
+
+// Faults asks all nodes at once, and returns an error for each fault.
+func (in *Inspection) Faults(ctx context.Context) (faults []error) {
+	var servers []*server
+	for _, r := range in.inspectAll(ctx) {
+		servers = append(servers, r.servers...)
+		if r.err != nil {
+			faults = append(faults, describeFault(r.node, "", r.err))
+		}
+	}
+	for _, s := range servers {
+		faults = append(faults, s.faults(in)...)
+	}
+	return slices.Concat(faults, dependentNodes(servers), clockFaults(servers))
+}
+
+// report is the answers of one node.
+type report struct {
+	node    int
+	servers []*server
+	err     error
+}
+
+// inspectAll returns a report for each node, at the timeout or the end of ctx at the latest.
+func (in *Inspection) inspectAll(ctx context.Context) []report {
+	all, reports := make([]report, len(in.Nodes)), make(chan report, len(in.Nodes))
+	for node := range all {
+		all[node] = report{node: node, err: transport.NoAnswer{Within: maxQuestions * in.Timeout}}
+		in.Spawn(func() {
+			servers, err := in.inspect(ctx, node)
+			reports <- report{node, servers, err}
+		})
+	}
+	bounded, cancel := context.WithTimeout(ctx, maxQuestions*in.Timeout)
+	defer cancel()
+	for range all {
+		select {
+		case r := <-reports:
+			all[r.node] = r
+		case <-bounded.Done():
+		}
+	}
+	return all
+}
 
 // server is the answers of one Redis server. An answer is empty if the server refused it.
 type server struct {
@@ -40,18 +98,18 @@ type membership struct {
 }
 
 // inspect inspects all servers of a node.
-func (p *peer) inspect(ctx context.Context, m *Manager) ([]*server, error) {
+func (in *Inspection) inspect(ctx context.Context, node int) ([]*server, error) {
 	var err error
 	var mu sync.Mutex
 	var servers []*server
 	each := func(ctx context.Context, c *redis.Client) error {
-		s := p.inspectServer(ctx, m, c, c.Options().Addr)
+		s := in.inspectServer(ctx, node, c, c.Options().Addr)
 		mu.Lock()
 		defer mu.Unlock()
 		servers = append(servers, s)
 		return nil
 	}
-	switch n := p.node.(type) {
+	switch n := in.Nodes[node].(type) {
 	case interface { // a Cluster: before ForEachShard, which includes replicas there
 		ForEachMaster(context.Context, func(context.Context, *redis.Client) error) error
 	}:
@@ -60,12 +118,12 @@ func (p *peer) inspect(ctx context.Context, m *Manager) ([]*server, error) {
 		ForEachShard(context.Context, func(context.Context, *redis.Client) error) error
 	}:
 		err = n.ForEachShard(ctx, each)
-	case processor:
-		s := p.inspectServer(ctx, m, n, "")
+	case transport.Processor:
+		s := in.inspectServer(ctx, node, n, "")
 		_, s.plain = n.(interface{ Options() *redis.Options })
 		return []*server{s}, nil
 	default:
-		m.cfg.Logger.V(1).Info("Node not checked", "node", p.index, "reason", "the client has no Process")
+		in.Logger.V(1).Info("Node not checked", "node", node, "reason", "the client has no Process")
 		return nil, nil
 	}
 	if err == nil && len(servers) == 0 {
@@ -74,14 +132,14 @@ func (p *peer) inspect(ctx context.Context, m *Manager) ([]*server, error) {
 	return servers, err
 }
 
-func (p *peer) inspectServer(ctx context.Context, m *Manager, c processor, addr string) *server {
-	s := &server{node: p.index, addr: addr}
-	put := func(cmd redis.Cmder) bool { return s.ask(ctx, m, c, cmd) }
+func (in *Inspection) inspectServer(ctx context.Context, node int, c transport.Processor, addr string) *server {
+	s := &server{node: node, addr: addr}
+	put := func(cmd redis.Cmder) bool { return s.ask(ctx, in, c, cmd) }
 
 	if info := redis.NewStringCmd(ctx, "INFO"); put(info) {
 		s.info = parseInfo(info.Val())
 	}
-	if eval := redis.NewCmd(ctx, "EVAL", "return 1", 0); !put(eval) && isForbidden(eval.Err()) {
+	if eval := redis.NewCmd(ctx, "EVAL", "return 1", 0); !put(eval) && transport.IsForbidden(eval.Err()) {
 		s.scripts = eval.Err() // other errors may come from a proxy, because there is no key
 	}
 	setting := "save"
@@ -105,30 +163,23 @@ func (p *peer) inspectServer(ctx context.Context, m *Manager, c processor, addr 
 }
 
 // ask sends one command, and reports whether it succeeded. After a refusal other commands are sent; after any other error none.
-func (s *server) ask(ctx context.Context, m *Manager, c processor, cmd redis.Cmder) bool {
+func (s *server) ask(ctx context.Context, in *Inspection, c transport.Processor, cmd redis.Cmder) bool {
 	if s.err != nil {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.cfg.OperationTimeout)
+	ctx, cancel := context.WithTimeout(ctx, in.Timeout)
 	defer cancel()
 	_ = c.Process(ctx, cmd) // the command carries the error
 	err := cmd.Err()
 	switch {
 	case err == nil:
 		return true
-	case isReply(err) && !isUnavailable(err): // forbidden, or unknown to the server or a proxy
-		m.cfg.Logger.V(1).Info("Check skipped", "node", s.node, "address", s.addr, "command", cmd.Name(), "reason", err.Error())
+	case transport.IsReply(err) && !transport.IsUnavailable(err): // forbidden, or unknown to the server or a proxy
+		in.Logger.V(1).Info("Check skipped", "node", s.node, "address", s.addr, "command", cmd.Name(), "reason", err.Error())
 	default:
 		s.err = fmt.Errorf("%s failed: %w", strings.ToUpper(cmd.Name()), err)
 	}
 	return false
-}
-
-// isUnavailable reports whether a server that returns err refuses all other commands too, for now or for this client.
-func isUnavailable(err error) bool {
-	return isUnauthenticated(err) || slices.ContainsFunc([]string{
-		"LOADING", "BUSY", "MASTERDOWN", "CLUSTERDOWN", "ERR max number of clients reached",
-	}, func(code string) bool { return hasCode(err, code) })
 }
 
 var origin = time.Now()

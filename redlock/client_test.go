@@ -14,9 +14,8 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// A call whose context cannot end sends its command in its own goroutine. A server that does not answer blocks it no longer than
-// the OperationTimeout, even if the client has no timeout.
-func TestCommandSentByTheCallerHasATimeout(t *testing.T) {
+// A server that does not answer blocks a call no longer than the OperationTimeout.
+func TestCommandHasATimeoutEvenIfItsClientAndContextHaveNone(t *testing.T) {
 	for name, dir := range map[string]redistest.Direction{"before the SET arrived": redistest.ToServer, "before the reply came": redistest.ToClient} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, 1)
@@ -81,9 +80,10 @@ func (processHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Pro
 	return next
 }
 
-// Tracing and metrics are hooks of the client. They see all commands, also those that the caller sends.
-func TestCommandSentByTheCallerPassesTheHooks(t *testing.T) {
+// Tracing and metrics are hooks of the client. They see all commands, also if they are added after the Manager.
+func TestHooksSeeAllCommands(t *testing.T) {
 	c := dial(t, redistest.Single(t))
+	first := manager(t, []redlock.Node{c}, redlock.Config{})
 	var mu sync.Mutex
 	var seen []string
 	c.AddHook(processHook(func(next redis.ProcessHook) redis.ProcessHook {
@@ -94,8 +94,7 @@ func TestCommandSentByTheCallerPassesTheHooks(t *testing.T) {
 			return next(ctx, cmd)
 		}
 	}))
-	for range 3 { // Managers, which share the client
-		m := manager(t, []redlock.Node{c}, redlock.Config{})
+	for _, m := range []*redlock.Manager{first, manager(t, []redlock.Node{c}, redlock.Config{})} {
 		l := m.NewLock(redistest.Key(t))
 		must(t, l.TryLock(context.Background()))
 		mustRelease(t, l) // loads the script

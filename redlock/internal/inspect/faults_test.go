@@ -1,6 +1,7 @@
-package redlock
+package inspect
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -43,8 +44,10 @@ func TestClockDifferencesWithinTheRoundTripAreNotReported(t *testing.T) {
 			if c.blamed == nil && len(faults) > 0 || c.blamed != nil && len(faults) != 1 {
 				t.Fatalf("faults: %v", faults)
 			}
-			if c.blamed != nil {
-				wantError(t, faults[0], c.blamed...)
+			for _, word := range c.blamed {
+				if !strings.Contains(faults[0].Error(), word) {
+					t.Errorf("%q lacks %q", faults[0], word)
+				}
 			}
 		})
 	}

@@ -1,6 +1,10 @@
-package redlock
+package notify
 
-import "github.com/redis/go-redis/v9"
+import (
+	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
+)
 
 // subscription is the state of one channel on the connection.
 type subscription struct {
@@ -10,14 +14,14 @@ type subscription struct {
 	refused   bool // it is subscribed to again after a delay
 }
 
-func (ls *listener) isUnwatched() bool {
+func (ls *Listener) isUnwatched() bool {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	return len(ls.watches) == 0
 }
 
 // nextChanges returns the channels to subscribe to and to unsubscribe from, and records that this is done.
-func (ls *listener) nextChanges() (subscribeTo, unsubscribeFrom []string) {
+func (ls *Listener) nextChanges() (subscribeTo, unsubscribeFrom []string) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	for name := range ls.watches {
@@ -40,7 +44,7 @@ func (ls *listener) nextChanges() (subscribeTo, unsubscribeFrom []string) {
 }
 
 // noteSubscribe records a SUBSCRIBE for a channel. The caller holds ls.mu.
-func (ls *listener) noteSubscribe(name string) {
+func (ls *Listener) noteSubscribe(name string) {
 	c := ls.channels[name]
 	if c == nil {
 		c = new(subscription)
@@ -51,14 +55,14 @@ func (ls *listener) noteSubscribe(name string) {
 }
 
 // removeIfDropped forgets a channel without watches when all commands for it are answered. The caller holds ls.mu.
-func (ls *listener) removeIfDropped(name string) {
+func (ls *Listener) removeIfDropped(name string) {
 	if c := ls.channels[name]; c.dropped && c.pending == 0 {
 		delete(ls.channels, name)
 	}
 }
 
 // retryRefused returns the channels to subscribe to again, each with its own command, and records that this is done.
-func (ls *listener) retryRefused() (names []string) {
+func (ls *Listener) retryRefused() (names []string) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	for name, c := range ls.channels {
@@ -72,29 +76,29 @@ func (ls *listener) retryRefused() (names []string) {
 }
 
 // onDisconnected records that the connection has ended.
-func (ls *listener) onDisconnected() {
+func (ls *Listener) onDisconnected() {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	clear(ls.channels)
 	ls.unconfirmed = nil
 	for _, ws := range ls.watches {
 		for w := range ws {
-			w.onDisconnected(ls.peer.index)
+			w.onDisconnected(ls.index)
 		}
 	}
 }
 
 // handle passes a message on to the watches. It reports whether it was the refusal of a SUBSCRIBE.
-func (ls *listener) handle(r received) (refused bool) {
+func (ls *Listener) handle(r received) (refused bool) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	switch msg := r.message.(type) {
 	case *redis.Message:
 		for w := range ls.watches[msg.Channel] {
-			if msg.Payload == "metadata" {
-				w.onReplaced(ls.peer.index)
+			if msg.Payload == wire.MetadataNotice {
+				w.onReplaced(ls.index)
 			} else {
-				w.onRelease(ls.peer.index)
+				w.onRelease(ls.index)
 			}
 		}
 	case *redis.Subscription:
@@ -117,7 +121,7 @@ func (ls *listener) handle(r received) (refused bool) {
 
 // confirm records that the server has confirmed a SUBSCRIBE. Only the last one for a channel counts, because an
 // UNSUBSCRIBE may lie between it and the earlier ones. The caller holds ls.mu.
-func (ls *listener) confirm(name string) {
+func (ls *Listener) confirm(name string) {
 	c := ls.channels[name]
 	if c == nil || len(ls.unconfirmed) == 0 {
 		return
@@ -139,6 +143,6 @@ func (ls *listener) confirm(name string) {
 	}
 	c.confirmed = true
 	for w := range ls.watches[name] {
-		w.onSubscribed(ls.peer.index)
+		w.onSubscribed(ls.index)
 	}
 }

@@ -1,4 +1,4 @@
-package redlock
+package quorum
 
 import (
 	"testing"
@@ -7,7 +7,7 @@ import (
 
 func TestQuorum(t *testing.T) {
 	for n, want := range map[int]int{1: 1, 3: 2, 5: 3, 7: 4} {
-		if got := quorumOf(n); got != want {
+		if got := Of(n); got != want {
 			t.Errorf("quorumOf(%d) = %d, want %d", n, got, want)
 		}
 	}
@@ -25,7 +25,7 @@ func TestValidityIsTTLLessElapsedLessDrift(t *testing.T) {
 		{100 * time.Nanosecond, 0, 0.011, 98*time.Nanosecond - 2*time.Millisecond}, // ceil(1.1) = 2
 		{time.Minute, 0, 0.5, 30*time.Second - 2*time.Millisecond},
 	} {
-		if got := validity(c.ttl, c.elapsed, c.factor); got != c.want {
+		if got := Validity(c.ttl, c.elapsed, c.factor); got != c.want {
 			t.Errorf("validity(%v, %v, %v) = %v, want %v", c.ttl, c.elapsed, c.factor, got, c.want)
 		}
 	}
@@ -33,31 +33,31 @@ func TestValidityIsTTLLessElapsedLessDrift(t *testing.T) {
 
 func TestVerdictNeedsNoMoreAnswersThanNecessary(t *testing.T) {
 	for _, c := range []struct {
-		tally
-		want verdict
+		Tally
+		want Verdict
 	}{
-		{tally{nodes: 1}, undecided},
-		{tally{nodes: 1, granted: 1}, granted},
-		{tally{nodes: 1, refused: 1}, refused},
-		{tally{nodes: 1, failed: 1}, unknown},
-		{tally{nodes: 3, granted: 1}, undecided},
-		{tally{nodes: 3, granted: 2}, granted},
-		{tally{nodes: 3, granted: 1, refused: 1}, undecided},
-		{tally{nodes: 3, refused: 2}, refused},
-		{tally{nodes: 3, granted: 1, refused: 2}, refused},
-		{tally{nodes: 3, failed: 2}, unknown},
-		{tally{nodes: 3, refused: 1, failed: 1}, undecided}, // a majority may refuse
-		{tally{nodes: 3, granted: 1, failed: 1}, undecided},
-		{tally{nodes: 3, granted: 1, refused: 1, failed: 1}, unknown},
-		{tally{nodes: 5, granted: 2, refused: 1}, undecided},
-		{tally{nodes: 5, granted: 2, refused: 2}, undecided},
-		{tally{nodes: 5, granted: 3, refused: 2}, granted},
-		{tally{nodes: 5, refused: 3}, refused},
-		{tally{nodes: 5, refused: 2, failed: 2}, undecided},
-		{tally{nodes: 5, refused: 1, granted: 1, failed: 2}, unknown},
+		{Tally{Size: 1}, Undecided},
+		{Tally{Size: 1, Granted: 1}, Granted},
+		{Tally{Size: 1, Refused: 1}, Refused},
+		{Tally{Size: 1, Failed: 1}, Unknown},
+		{Tally{Size: 3, Granted: 1}, Undecided},
+		{Tally{Size: 3, Granted: 2}, Granted},
+		{Tally{Size: 3, Granted: 1, Refused: 1}, Undecided},
+		{Tally{Size: 3, Refused: 2}, Refused},
+		{Tally{Size: 3, Granted: 1, Refused: 2}, Refused},
+		{Tally{Size: 3, Failed: 2}, Unknown},
+		{Tally{Size: 3, Refused: 1, Failed: 1}, Undecided}, // a majority may refuse
+		{Tally{Size: 3, Granted: 1, Failed: 1}, Undecided},
+		{Tally{Size: 3, Granted: 1, Refused: 1, Failed: 1}, Unknown},
+		{Tally{Size: 5, Granted: 2, Refused: 1}, Undecided},
+		{Tally{Size: 5, Granted: 2, Refused: 2}, Undecided},
+		{Tally{Size: 5, Granted: 3, Refused: 2}, Granted},
+		{Tally{Size: 5, Refused: 3}, Refused},
+		{Tally{Size: 5, Refused: 2, Failed: 2}, Undecided},
+		{Tally{Size: 5, Refused: 1, Granted: 1, Failed: 2}, Unknown},
 	} {
-		if got := c.verdict(); got != c.want {
-			t.Errorf("%+v.verdict() = %v, want %v", c.tally, got, c.want)
+		if got := c.Verdict(); got != c.want {
+			t.Errorf("%+v.verdict() = %v, want %v", c.Tally, got, c.want)
 		}
 	}
 }
@@ -75,7 +75,7 @@ func TestAtQuorumIsWhatAMajorityReaches(t *testing.T) {
 		{nil, 3, 0},
 		{[]time.Duration{1, 2, 3, 4, 5}, 5, 3},
 	} {
-		if got := atQuorum(c.ds, c.n); got != c.want {
+		if got := Reached(c.ds, c.n); got != c.want {
 			t.Errorf("atQuorum(%v, %d) = %v, want %v", c.ds, c.n, got, c.want)
 		}
 	}

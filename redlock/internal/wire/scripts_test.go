@@ -1,4 +1,4 @@
-package redlock
+package wire
 
 import (
 	"crypto/sha1"
@@ -8,17 +8,17 @@ import (
 	"testing"
 )
 
-var allScripts = map[string]*script{
-	"acquire": acquireScript, "propose": proposeScript, "agree": agreeScript, "renew": renewScript,
-	"release": releaseScript, "read": readScript, "metadata": metadataScript, "request": requestScript, "ttl": ttlScript, "uptime": uptimeScript,
-	"announce": announceScript,
+var allScripts = map[string]*Script{
+	"acquire": Acquire, "propose": Propose, "agree": Agree, "renew": Renew,
+	"release": Release, "read": Read, "metadata": Metadata, "request": Request, "ttl": ReadTTL, "uptime": Uptime,
+	"announce": Announce,
 }
 
 func TestScriptDigestsMatchTheirTexts(t *testing.T) {
 	for name, s := range allScripts {
-		sum := sha1.Sum([]byte(s.text))
-		if got := hex.EncodeToString(sum[:]); s.digest != got {
-			t.Errorf("digest of %s.lua is %s, want %s", name, s.digest, got)
+		sum := sha1.Sum([]byte(s.Text))
+		if got := hex.EncodeToString(sum[:]); s.Digest != got {
+			t.Errorf("digest of %s.lua is %s, want %s", name, s.Digest, got)
 		}
 	}
 }
@@ -27,8 +27,8 @@ func TestScriptDigestsMatchTheirTexts(t *testing.T) {
 func TestScriptsNameTheirKeysLiterally(t *testing.T) {
 	call := regexp.MustCompile(`redis\.p?call\(\s*'(\w+)',\s*([^,)\s]+)`)
 	for name, s := range allScripts {
-		calls := call.FindAllStringSubmatch(s.text, -1)
-		text := strings.ReplaceAll(s.text, "redis.call('TIME')", "") // has no key
+		calls := call.FindAllStringSubmatch(s.Text, -1)
+		text := strings.ReplaceAll(s.Text, "redis.call('TIME')", "") // has no key
 		if n := len(regexp.MustCompile(`redis\.p?call`).FindAllString(text, -1)); n != len(calls) && name != "uptime" {
 			t.Errorf("%s.lua has %d calls, of which %d could be read", name, n, len(calls))
 		}

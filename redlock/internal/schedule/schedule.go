@@ -1,4 +1,5 @@
-package redlock
+// Package schedule runs many timed steps with one timer, and notices when the machine was suspended.
+package schedule
 
 import (
 	"container/heap"
@@ -8,9 +9,9 @@ import (
 	"github.com/ndyakov/go-redlock/internal/boottime"
 )
 
-// schedule calls a handler for each entry at its time: for renewals, ends of validity and timeouts. It has one timer
+// Schedule calls a handler for each entry at its time: for renewals, ends of validity and timeouts. It has one timer
 // for all of a Manager. It is safe for concurrent use.
-type schedule struct {
+type Schedule struct {
 	mu      sync.Mutex
 	entries entryHeap
 	timer   *time.Timer
@@ -18,17 +19,17 @@ type schedule struct {
 	last    boottime.Instant
 }
 
-// entry is an entry of a schedule. Its owner sets the handler, and no other field.
-type entry struct {
-	handler  dueHandler
+// Entry is an entry of a schedule. Its owner sets the handler, and no other field.
+type Entry struct {
+	Handler  Handler
 	at       time.Time
 	slack    time.Duration // how much earlier it may be called, together with others
 	position int           // in the heap, from 1; 0 if it is not there
 }
 
-// dueHandler is called when its entry is due, and has left the schedule. It must not block, because other handlers
+// Handler is called when its entry is due, and has left the schedule. It must not block, because other handlers
 // wait. What takes longer is in the function that it returns, if any.
-type dueHandler interface{ onDue() (then func()) }
+type Handler interface{ OnDue() (then func()) }
 
 // maxSleep is the longest time between two checks of the clock. Timers stop while the machine is suspended, so
 // the schedule notices a suspend within a second after it.
@@ -38,8 +39,8 @@ const maxSleep = time.Second
 // counts as having been suspended. Smaller differences occur because the clocks are read one after the other.
 const suspendThreshold = 10 * time.Millisecond
 
-// set schedules e, in place of its earlier time if it has one.
-func (s *schedule) set(e *entry, at time.Time, slack time.Duration) {
+// Set schedules e, in place of its earlier time if it has one.
+func (s *Schedule) Set(e *Entry, at time.Time, slack time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e.at, e.slack = at, slack
@@ -51,8 +52,8 @@ func (s *schedule) set(e *entry, at time.Time, slack time.Duration) {
 	s.arm()
 }
 
-// remove takes e out of the schedule. A call of its handler that has begun continues.
-func (s *schedule) remove(e *entry) {
+// Remove takes e out of the schedule. A call of its handler that has begun continues.
+func (s *Schedule) Remove(e *Entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if e.position != 0 {
@@ -60,9 +61,16 @@ func (s *schedule) remove(e *entry) {
 	}
 }
 
+// Len returns the number of entries.
+func (s *Schedule) Len() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.entries)
+}
+
 // arm sets the timer if the first entry is due before it fires. The caller holds s.mu. Removed entries leave the timer
 // as it is: to fire in vain costs less than to set the timer for every lease.
-func (s *schedule) arm() {
+func (s *Schedule) arm() {
 	if len(s.entries) == 0 {
 		return
 	}
@@ -84,24 +92,24 @@ func (s *schedule) arm() {
 }
 
 // fire calls the handlers of all entries that are due, and after a suspend those of all entries.
-func (s *schedule) fire() {
+func (s *Schedule) fire() {
 	s.mu.Lock()
 	all := s.last.Suspended() > suspendThreshold
 	s.last = boottime.Now()
 	now := s.last.Mono()
-	var due []dueHandler
+	var due []Handler
 	for len(s.entries) > 0 {
 		if e := s.entries[0]; !all && now.Before(e.at.Add(-e.slack)) {
 			break
 		}
-		due = append(due, heap.Pop(&s.entries).(*entry).handler)
+		due = append(due, heap.Pop(&s.entries).(*Entry).Handler)
 	}
 	s.timerAt = time.Time{}
 	s.arm()
 	s.mu.Unlock()
 	var later []func() // the loss of a lease must not wait until the commands for others are made
 	for _, h := range due {
-		if then := h.onDue(); then != nil {
+		if then := h.OnDue(); then != nil {
 			later = append(later, then)
 		}
 	}
@@ -111,7 +119,7 @@ func (s *schedule) fire() {
 }
 
 // entryHeap orders entries by time. It implements heap.Interface.
-type entryHeap []*entry
+type entryHeap []*Entry
 
 func (h entryHeap) Len() int           { return len(h) }
 func (h entryHeap) Less(i, j int) bool { return h[i].at.Before(h[j].at) }
@@ -120,7 +128,7 @@ func (h entryHeap) Swap(i, j int) {
 	h[i].position, h[j].position = i+1, j+1
 }
 func (h *entryHeap) Push(x any) {
-	e := x.(*entry)
+	e := x.(*Entry)
 	*h = append(*h, e)
 	e.position = len(*h)
 }

@@ -1,18 +1,51 @@
-package redlock
+package transport
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
 	"github.com/redis/go-redis/v9"
+	"go.uber.org/goleak"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// newNode returns a Node, and the function that closes it and waits for its goroutines.
+func newNode(t *testing.T, client Client, timeout time.Duration) (*Node, func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	n := New(client, Options{
+		Timeout: timeout, Closing: ctx, ErrClosed: errors.New("closed"), OnNoAnswer: func() {}, OnRecovery: func() {},
+		Spawn: func(f func()) bool {
+			if ctx.Err() != nil {
+				return false
+			}
+			running.Go(f)
+			return true
+		},
+	})
+	stop := func() { cancel(); running.Wait(); n.Close() }
+	t.Cleanup(stop)
+	return n, stop
+}
+
+// run submits c, and waits for its reply.
+func run(n *Node, c *Command) (wire.Reply, error) {
+	replies := make(chan result, 1)
+	c.Handler = HandlerFunc(func(_ *Command, v wire.Reply, err error) { replies <- result{v, err} })
+	n.Submit(c)
+	r := <-replies
+	return r.value, r.err
+}
 
 // result is the result of a command.
 type result struct {
@@ -22,8 +55,8 @@ type result struct {
 
 // blockedNode is a node that does not answer, with the maximum number of pipelines in flight.
 type blockedNode struct {
-	*peer
-	m       *Manager
+	*Node
+	close   func()
 	server  *miniredis.Miniredis
 	link    *bubble.Link
 	replies chan result
@@ -44,12 +77,7 @@ func withBlockedNodeAndPool(t *testing.T, pool int, f func(t *testing.T, s *bloc
 		s.server, _ = bubble.Redis(t)
 		s.link = bubble.NewLink(s.server)
 		client := s.link.Client(t, func(o *redis.Options) { o.ReadTimeout, o.PoolSize = time.Hour, pool })
-		var err error
-		if s.m, err = NewSingle(client, Config{Expiry: time.Hour, OperationTimeout: 20 * time.Second}); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = s.m.Close() })
-		s.peer = s.m.peers[0]
+		s.Node, s.close = newNode(t, client, 20*time.Second)
 		s.link.Hold(bubble.ToServer)
 		for s.flights() < min(pool/2, maxInFlight) {
 			before := s.flights()
@@ -70,15 +98,15 @@ func (s *blockedNode) flights() int {
 }
 
 // count submits an INCR of key, which must be sent before expiry, unless that is zero.
-func (s *blockedNode) count(key string, expiry time.Time) *command {
+func (s *blockedNode) count(key string, expiry time.Time) *Command {
 	ctx := context.Background()
-	c := &command{ctx: ctx, cmd: redis.NewCmd(ctx, "INCR", key), sendBefore: expiry}
+	c := &Command{Ctx: ctx, cmd: redis.NewCmd(ctx, "INCR", key), SendBefore: expiry}
 	replies := s.replies
 	if key == flightKey {
 		replies = s.landed
 	}
-	c.handler = replyFunc(func(_ *command, v any, err error) { replies <- result{v, err} })
-	s.submit(c)
+	c.Handler = HandlerFunc(func(_ *Command, v any, err error) { replies <- result{v, err} })
+	s.Submit(c)
 	return c
 }
 
@@ -91,7 +119,7 @@ func (s *blockedNode) wantUnsent(t *testing.T, n int, why error) {
 	for range n {
 		select {
 		case r := <-s.replies:
-			if !errors.Is(r.err, why) || !notExecuted(r.err) || r.value != nil {
+			if !errors.Is(r.err, why) || !NotExecuted(r.err) || r.value != nil {
 				t.Fatalf("the reply is %v, %v; want %v", r.value, r.err, why)
 			}
 		case <-time.After(time.Hour):
@@ -181,13 +209,13 @@ func TestCommandThatWaitedTooLongIsNotSent(t *testing.T) {
 
 func TestWithdrawnCommandIsNotSent(t *testing.T) {
 	withBlockedNode(t, func(t *testing.T, s *blockedNode) {
-		if !s.count("k", time.Time{}).withdraw() {
+		if !s.count("k", time.Time{}).Withdraw() {
 			t.Fatal("a command in the queue counts as sent")
 		}
 		s.drain(t)
-		s.wantUnsent(t, 1, errWithdrawn)
+		s.wantUnsent(t, 1, ErrWithdrawn)
 		sent := s.count("sent", time.Time{})
-		if r := <-s.replies; r.err != nil || sent.withdraw() {
+		if r := <-s.replies; r.err != nil || sent.Withdraw() {
 			t.Errorf("what was sent can be withdrawn; its error is %v", r.err)
 		}
 		if s.server.Exists("k") {
@@ -204,11 +232,9 @@ func TestCloseAnswersQueuedCommands(t *testing.T) {
 			t.Fatal(r.err)
 		}
 		time.Sleep(time.Second)
-		if err := s.m.Close(); err != nil {
-			t.Fatal(err)
-		}
+		s.close()
 		s.count("k", time.Time{})
-		s.wantUnsent(t, 1, ErrClosed)
+		s.wantUnsent(t, 1, s.ErrClosed)
 		if v, _ := s.server.Get("k"); v != "1" {
 			t.Errorf("what was submitted after Close was sent: %s", v)
 		}
@@ -221,9 +247,9 @@ func TestUrgentCommandsGoFirst(t *testing.T) {
 		ctx := context.Background()
 		var order []string
 		for _, key := range []string{"a", "b", "URGENT 1", "c", "URGENT 2"} {
-			c := &command{ctx: ctx, cmd: redis.NewCmd(ctx, "INCR", key), urgent: key[0] == 'U'}
-			c.handler = replyFunc(func(*command, any, error) {})
-			s.submit(c)
+			c := &Command{Ctx: ctx, cmd: redis.NewCmd(ctx, "INCR", key), Urgent: key[0] == 'U'}
+			c.Handler = HandlerFunc(func(*Command, any, error) {})
+			s.Submit(c)
 		}
 		var b batch
 		s.sender.next(&b)
@@ -243,9 +269,9 @@ func TestQueueFullOfAcquisitionsTakesARenewal(t *testing.T) {
 			s.count("k", time.Time{})
 		}
 		ctx, renewed := context.Background(), make(chan error, 1)
-		c := &command{ctx: ctx, cmd: redis.NewCmd(ctx, "INCR", "renewal"), urgent: true}
-		c.handler = replyFunc(func(_ *command, _ any, err error) { renewed <- err })
-		s.submit(c)
+		c := &Command{Ctx: ctx, cmd: redis.NewCmd(ctx, "INCR", "renewal"), Urgent: true}
+		c.Handler = HandlerFunc(func(_ *Command, _ any, err error) { renewed <- err })
+		s.Submit(c)
 		s.drain(t)
 		if err := <-renewed; err != nil {
 			t.Error(err)
@@ -260,19 +286,17 @@ func TestQueueFullOfAcquisitionsTakesARenewal(t *testing.T) {
 func TestIdleSenderEndsAfterAWhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, client := bubble.Redis(t)
-		m, err := NewSingle(client())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer m.Close()
+		n, _ := newNode(t, client(), time.Second)
 		idle := func() bool {
-			s := m.peers[0].sender
+			s := n.sender
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			return s.idle
 		}
 		for range 10 {
-			if _, err := m.TTL(t.Context(), "k"); err != nil {
+			c := &Command{Ctx: t.Context()}
+			c.Plain("PTTL", "k")
+			if _, err := run(n, c); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(idleSenderTimeout / 2)
@@ -290,7 +314,7 @@ func TestIdleSenderEndsAfterAWhile(t *testing.T) {
 func TestQueueThatIsNeverEmptyReusesItsMemory(t *testing.T) {
 	var q commandQueue
 	const backlog = 1000
-	commands := make([]command, backlog)
+	commands := make([]Command, backlog)
 	for i := range 100 * backlog {
 		q.push(&commands[i%backlog])
 		if i < backlog {

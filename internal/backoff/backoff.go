@@ -1,0 +1,30 @@
+// Package backoff has the random delays that keep contenders for a lease apart.
+package backoff
+
+import (
+	"context"
+	"math"
+	"math/rand/v2"
+	"time"
+)
+
+// UpTo returns a random duration from 0 to d.
+func UpTo(d time.Duration) time.Duration { return rand.N(d + 1) }
+
+// Jittered returns d plus up to half of it, at random.
+func Jittered(d time.Duration) time.Duration {
+	if d > math.MaxInt64/2 {
+		return d // more would overflow
+	}
+	return d + UpTo(d/2)
+}
+
+// Sleep waits for d. It reports false if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

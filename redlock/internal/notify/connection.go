@@ -1,0 +1,154 @@
+package notify
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/internal/backoff"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+)
+
+// noReconnect is a context that has ended. With it the client cannot open a new connection, which would hold
+// its lock for as long as that takes.
+var noReconnect = func() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}()
+
+// serve makes a connection, and handles it until it breaks or is not needed. It reports whether the next one may be
+// made at once.
+func (ls *Listener) serve(ctx context.Context) (again bool) {
+	subscribeTo, _ := ls.nextChanges()
+	before := ls.poolStats()
+	sub := subscribe(ctx, ls.client, subscribeTo)
+	if sub == nil {
+		return false
+	}
+	var receiver sync.WaitGroup
+	messages, ended := make(chan received), make(chan struct{})
+	defer receiver.Wait()
+	defer close(ended)
+	defer sub.Close()
+
+	receiver.Go(func() { receive(sub, messages, ended) })
+	pingTimer := time.NewTimer(pingInterval) // for the next ping, or for the answer to one
+	defer pingTimer.Stop()
+	retryTimer := time.NewTimer(maxRetryDelay) // for the channels that were refused
+	defer retryTimer.Stop()
+	retryTimer.Stop()
+	idleTimer := time.NewTimer(idleTimeout)
+	defer idleTimer.Stop()
+	poolTicker := time.NewTicker(poolInterval)
+	defer poolTicker.Stop()
+	pinged, delay := false, minRetryDelay
+	ping := func() {
+		if !pinged {
+			pinged = true
+			_ = sub.Ping(noReconnect)
+			pingTimer.Reset(ls.timeout)
+		}
+	}
+	for {
+		select {
+		case <-ls.watchesChanged:
+			subscribeTo, unsubscribeFrom := ls.nextChanges()
+			if len(subscribeTo) > 0 {
+				_ = sub.Subscribe(noReconnect, subscribeTo...) // after an error the receiver ends
+			}
+			if len(unsubscribeFrom) > 0 {
+				_ = sub.Unsubscribe(noReconnect, unsubscribeFrom...)
+			}
+			idleTimer.Reset(idleTimeout)
+		case r, ok := <-messages:
+			if !ok {
+				return false
+			}
+			pinged = false
+			pingTimer.Reset(pingInterval)
+			if ls.handle(r) {
+				retryTimer.Reset(backoff.Jittered(delay))
+				delay = min(2*delay, maxRetryDelay)
+			}
+		case <-idleTimer.C:
+			if ls.isUnwatched() {
+				return true
+			}
+		case <-retryTimer.C:
+			for _, c := range ls.retryRefused() { // each with its own command: a forbidden one must not affect the others
+				_ = sub.Subscribe(noReconnect, c)
+			}
+		case <-ls.checkRequested:
+			ping()
+		case <-poolTicker.C:
+			if hasSwitchedServer(before, ls.poolStats()) {
+				return true
+			}
+		case <-pingTimer.C:
+			if pinged {
+				return true
+			}
+			ping()
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// poolStats returns what the client knows of its connections.
+func (ls *Listener) poolStats() redis.PoolStats {
+	if c, ok := ls.client.(interface{ PoolStats() *redis.PoolStats }); ok {
+		return *c.PoolStats()
+	}
+	return redis.PoolStats{}
+}
+
+// hasSwitchedServer reports whether a client has closed as many connections as it had before. A Sentinel client closes all of
+// them when another server becomes the primary, but keeps its subscriptions. The old primary still answers these, and
+// publishes no release.
+func hasSwitchedServer(before, now redis.PoolStats) bool {
+	had, closed := before.TotalConns, now.StaleConns-before.StaleConns
+	if before.PipelineStats != nil && now.PipelineStats != nil {
+		had += before.PipelineStats.TotalConns
+		closed += now.PipelineStats.StaleConns - before.PipelineStats.StaleConns
+	}
+	return closed > 0 && closed >= had
+}
+
+// subscribe returns a subscription to channels, or nil. If it could not be made, its first use fails.
+func subscribe(ctx context.Context, node subscriber, channels []string) (sub *redis.PubSub) {
+	if len(channels) == 0 {
+		return nil
+	}
+	defer func() {
+		if recover() != nil { // a Ring behind another client panics when all its shards are down
+			sub = nil
+		}
+	}()
+	return node.Subscribe(ctx, channels...)
+}
+
+// received is a message, or an error that the server sent.
+type received struct {
+	message any
+	err     error
+}
+
+// receive passes on what the server sends, until the connection breaks.
+func receive(sub *redis.PubSub, messages chan<- received, ended <-chan struct{}) {
+	defer close(messages)
+	for {
+		msg, err := sub.Receive(noReconnect)
+		if err != nil && !transport.IsReply(err) {
+			return
+		}
+		select {
+		case messages <- received{msg, err}:
+		case <-ended:
+			return
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
+)
+
+// Command is one command for one node. Set its fields, give it its text with SetNX, CallScript or Plain, and submit it.
+type Command struct {
+	Ctx        context.Context // the caller's: the hooks of the client see its values
+	Node       int             // index of the node, for the Handler
+	Handler    Handler
+	Urgent     bool      // a renewal or a release: it goes before acquisitions
+	Retryable  bool      // a read: it may be sent again over another connection if this one breaks
+	SendBefore time.Time // it is not sent after this time; zero: no limit
+
+	cmd         *redis.Cmd
+	ttl         *redis.Cmd   // a PTTL, sent right after cmd for the case that cmd is refused; may be nil
+	script      *wire.Script // the script that cmd calls by its digest; nil for a plain command
+	secret      string       // a token, which no error may contain
+	sendContext valueContext // the sender's
+
+	mu        sync.Mutex
+	sent      time.Time // zero: not sent yet, or to be sent again
+	withdrawn bool      // it will never be sent
+}
+
+// Handler gets the reply to a command. OnReply is called once: with the answer, with an error, or with errNotSent
+// if the command will never be sent. It must not block.
+type Handler interface {
+	OnReply(c *Command, value any, err error)
+}
+
+// HandlerFunc is a function as a Handler.
+type HandlerFunc func(c *Command, value any, err error)
+
+func (f HandlerFunc) OnReply(c *Command, v any, err error) { f(c, v, err) }
+
+// Withdraw keeps c from being sent. It reports false if c has been sent already.
+func (c *Command) Withdraw() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.withdrawn = c.withdrawn || c.sent.IsZero()
+	return c.withdrawn
+}
+
+// sentAt returns when c was sent; the zero Time if it has not been.
+func (c *Command) sentAt() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.sent
+}
+
+// markSent records that c is being sent, or returns why it must not be sent any more.
+func (c *Command) markSent(now time.Time) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case c.withdrawn:
+		return ErrWithdrawn
+	case !c.SendBefore.IsZero() && now.After(c.SendBefore):
+		return errQueuedTooLong
+	}
+	c.sent = now
+	return nil
+}
+
+// markUnsent records that c has to be sent again, in another form.
+func (c *Command) markUnsent() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.sent = time.Time{}
+}
+
+var (
+	// errNotSent says that a command was not sent, and never will be.
+	errNotSent = errors.New("not sent")
+
+	errQueueFull     = errors.Join(errNotSent, errors.New("too many commands are waiting for this node"))
+	errQueuedTooLong = errors.Join(errNotSent, errors.New("earlier commands kept the node busy, or are not answered"))
+
+	// ErrWithdrawn is the reply to a command after Withdraw.
+	ErrWithdrawn = errors.Join(errNotSent, errors.New("withdrawn before its turn came"))
+)
+
+// LastSent returns when the last of the commands was sent; the zero Time if none was.
+func LastSent(commands []Command) (last time.Time) {
+	for i := range commands {
+		if at := commands[i].sentAt(); at.After(last) {
+			last = at
+		}
+	}
+	return last
+}

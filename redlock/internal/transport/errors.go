@@ -1,0 +1,174 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
+)
+
+// NoAnswer is the error of a node that did not answer within a time. Its text is only made if somebody reads it.
+type NoAnswer struct {
+	Within time.Duration
+	unsent bool
+}
+
+// NoAnswerTo returns the error of a node that did not answer c within a time.
+func NoAnswerTo(c *Command, within time.Duration) error { return NoAnswer{within, c.sentAt().IsZero()} }
+
+func (e NoAnswer) Error() string {
+	if e.unsent {
+		return fmt.Sprintf("did not answer earlier commands, so this one was not sent within %v: %v", e.Within, context.DeadlineExceeded)
+	}
+	return fmt.Sprintf("did not answer within %v: %v", e.Within, context.DeadlineExceeded)
+}
+
+func (NoAnswer) Unwrap() error { return context.DeadlineExceeded }
+
+// withoutToken removes a token from an error. A server may quote the arguments of a command that it rejects, even shortened.
+func withoutToken(err error, value string) error {
+	if err == nil {
+		return nil
+	}
+	token := value[:min(len(value), wire.TokenLength)]
+	for n := len(token); n >= wire.TokenLength/4; n-- {
+		if !strings.Contains(err.Error(), token[:n]) {
+			continue
+		}
+		text := strings.ReplaceAll(err.Error(), token[:n], "(token)")
+		if IsReply(err) {
+			return replyError(text)
+		}
+		return errors.New(text)
+	}
+	return err
+}
+
+// replyError is an answer of the server whose text has been changed.
+type replyError string
+
+func (e replyError) Error() string { return string(e) }
+func (replyError) RedisError()     {}
+
+// errRedirected replaces the MOVED with which a Cluster client gives up. Unlike that of another client, it does not last.
+var errRedirected = replyError("TRYAGAIN the primaries of the Cluster redirected the command too often: the slot is being moved")
+
+// NotExecuted reports whether err proves that the node never executes the command. After any other error it may: the reply may
+// be lost, or a proxy may have answered while the server still executes the command.
+func NotExecuted(err error) bool {
+	var uncertain uncertainError
+	if errors.As(err, &uncertain) {
+		return false
+	}
+	var dial *net.OpError
+	return isScriptCheck(err) ||
+		isRefusal(err) ||
+		errors.Is(err, errNotSent) ||
+		errors.Is(err, redis.ErrPoolTimeout) ||
+		errors.Is(err, redis.ErrClosed) ||
+		errors.As(err, &dial) && dial.Op == "dial"
+}
+
+// Uncertain wraps an error that does not prove whether a command was executed, such as that of the last of several copies.
+func Uncertain(err error) error { return uncertainError{err} }
+
+type uncertainError struct{ error }
+
+func (e uncertainError) Unwrap() error { return e.error }
+
+// refusals are prefixes of the errors that a server returns before it executes a command, or that end our scripts before they
+// write.
+var refusals = []string{
+	"NOSCRIPT", "NOAUTH", "NOPERM", "WRONGPASS", "MOVED", "ASK", "TRYAGAIN", "CROSSSLOT", "READONLY", "LOADING",
+	"MASTERDOWN", "CLUSTERDOWN", "OOM", "MISCONF", "NOREPLICAS", "BUSY", "WRONGTYPE", wire.BadCounter,
+	"ERR unknown command", "ERR syntax error", "ERR invalid expire time", "ERR wrong number of arguments",
+	"ERR max number of clients reached", "ERR This instance has cluster support disabled",
+}
+
+// isRefusal reports whether err is one of the refusals.
+func isRefusal(err error) bool {
+	return slices.ContainsFunc(refusals, func(code string) bool { return hasCode(err, code) })
+}
+
+// IsReply reports whether err is a reply of the server or a proxy, and not an error of the connection.
+func IsReply(err error) bool {
+	var reply redis.Error
+	return errors.As(err, &reply)
+}
+
+// isBrokenConnection reports whether the connection was broken, so that another connection may work.
+func isBrokenConnection(err error) bool {
+	var timeout net.Error
+	return err != nil && !IsReply(err) && !NotExecuted(err) &&
+		!errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) && !(errors.As(err, &timeout) && timeout.Timeout())
+}
+
+// IsPermanent reports whether another attempt would fail in the same way.
+func IsPermanent(err error) bool {
+	return errors.Is(err, redis.ErrClosed) || IsForbidden(err) || slices.ContainsFunc([]string{
+		wire.BadCounter, "CROSSSLOT", "WRONGTYPE", "MOVED",
+	}, func(code string) bool { return hasCode(err, code) })
+}
+
+// IsForbidden reports whether the user may not send the command, or the server does not have it.
+func IsForbidden(err error) bool {
+	return hasCode(err, "NOPERM") || hasCode(err, "ERR unknown command")
+}
+
+// IsUnauthenticated reports whether the server refused the client's password, perhaps only while it is being changed.
+func IsUnauthenticated(err error) bool { return hasCode(err, "NOAUTH") || hasCode(err, "WRONGPASS") }
+
+// WithAdvice adds to a permanent error how to fix it.
+func WithAdvice(err error) error {
+	advice := ""
+	switch {
+	case errors.Is(err, redis.ErrClosed):
+		advice = "the client was closed before the Manager: close the Manager first"
+	case hasCode(err, "MOVED"):
+		advice = "it is a node of a Redis Cluster: use redis.NewClusterClient, or a server that is not part of one"
+	case IsForbidden(err):
+		advice = "leases need SET, GET, DEL, PEXPIRE, PTTL, EVAL and EVALSHA: allow them to this user"
+	case hasCode(err, "CROSSSLOT"):
+		advice = "give the keys of a lock one hash tag, such as {orders}:lock and {orders}:fence"
+	case IsUnauthenticated(err):
+		advice = "check the user and the password of the client"
+	default:
+		return err
+	}
+	return fmt.Errorf("%w (%s)", err, advice)
+}
+
+// IsWrongType reports whether the key is not a string, and so not a lease.
+func IsWrongType(err error) bool { return hasCode(err, "WRONGTYPE") }
+
+func hasCode(err error, code string) bool {
+	if err == nil {
+		return false
+	}
+	var reply redis.Error
+	return errors.As(err, &reply) && strings.HasPrefix(reply.Error(), code)
+}
+
+// scriptCheckError says why an acquisition was not sent.
+type scriptCheckError struct{ error }
+
+func (e scriptCheckError) Unwrap() error { return e.error }
+
+func isScriptCheck(err error) bool {
+	var p scriptCheckError
+	return errors.As(err, &p)
+}
+
+// IsUnavailable reports whether a server that returns err refuses all other commands too, for now or for this client.
+func IsUnavailable(err error) bool {
+	return IsUnauthenticated(err) || slices.ContainsFunc([]string{
+		"LOADING", "BUSY", "MASTERDOWN", "CLUSTERDOWN", "ERR max number of clients reached",
+	}, func(code string) bool { return hasCode(err, code) })
+}

@@ -1,0 +1,167 @@
+// Package transport sends commands to one Redis through a go-redis client, in shared pipelines, and says what their errors prove.
+package transport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
+)
+
+// Client is what every client must have. Other methods are used where they exist.
+type Client interface {
+	SetNX(ctx context.Context, key string, value wire.Arg, expiration time.Duration) *redis.BoolCmd
+	Eval(ctx context.Context, script string, keys []string, args ...wire.Arg) *redis.Cmd
+}
+
+// clusterClient is a Cluster client. Its pipelines wait for the slowest primary that they use, so each primary has its
+// own sender, and a dead one does not delay the others.
+type clusterClient interface {
+	MasterForKey(ctx context.Context, key string) (*redis.Client, error)
+}
+
+// Options are what a Node needs of its owner. None of the functions may block.
+type Options struct {
+	Timeout    time.Duration     // of a command
+	Closing    context.Context   // ends when idle goroutines have to end
+	Spawn      func(func()) bool // starts a goroutine, or reports false
+	ErrClosed  error             // why Spawn reports false
+	OnNoAnswer func()            // called when a command got no answer
+	OnRecovery func()            // called for the first answer after that
+}
+
+// Node is one logical Redis. It is safe for concurrent use.
+type Node struct {
+	Options
+	client   Client
+	cluster  clusterClient // nil for other clients
+	contexts *sendContexts
+	sender   *sender
+	health   health
+
+	scriptsWork atomic.Bool
+
+	mu      sync.Mutex
+	senders map[*redis.Client]*sender // of a Cluster, by primary
+}
+
+// New returns a Node that uses client.
+func New(client Client, o Options) *Node {
+	n := &Node{Options: o, client: client, contexts: newSendContexts(o.Timeout)}
+	n.cluster, _ = client.(clusterClient)
+	n.sender = n.newSender()
+	return n
+}
+
+// Close cancels the contexts of the commands that are in flight.
+func (n *Node) Close() { n.contexts.cancelAll() }
+
+// Submit queues c. It does not block.
+func (n *Node) Submit(c *Command) {
+	if n.cluster == nil {
+		n.sender.submit(c)
+		return
+	}
+	ok := n.Spawn(func() {
+		to := n.sender
+		if primary := n.PrimaryOf(c.key()); primary != nil {
+			to = n.senderTo(primary)
+		}
+		to.submit(c)
+	})
+	if !ok {
+		reject(errors.Join(errNotSent, n.ErrClosed), c)
+	}
+}
+
+// IsCluster reports whether the node has several primaries.
+func (n *Node) IsCluster() bool { return n.cluster != nil }
+
+// PrimaryOf returns the primary of a Cluster that has key; nil if it is unknown, and for other nodes. The client may have to ask
+// the Cluster for its slots.
+func (n *Node) PrimaryOf(key string) (primary *redis.Client) {
+	if n.cluster != nil {
+		primary, _ = n.cluster.MasterForKey(n.contexts.forBatch(nil), key)
+	}
+	return primary
+}
+
+// onNoAnswer is called when a command got no answer. Another server may have taken the place of the node.
+func (n *Node) onNoAnswer() {
+	if r, ok := n.client.(interface{ ReloadState(context.Context) }); ok {
+		r.ReloadState(context.Background()) // otherwise the client reloads it once a minute
+	}
+	n.OnNoAnswer()
+}
+
+func (n *Node) newSender() *sender {
+	s := &sender{
+		Node: n, capacity: maxInFlight, maxBatch: maxBatch, maxSpacing: max(n.Timeout/2, minSpacing),
+		more: make(chan bool, maxInFlight),
+	}
+	switch c := n.client.(type) {
+	case *redis.AutoPipeliner:
+		s.clientBatches, s.capacity, s.maxBatch = true, maxInFlightUnbatched, 1
+	case *redis.Client:
+		s.capacity = batchesOver(c)
+	}
+	s.sendBatchesFunc = s.sendBatches
+	context.AfterFunc(n.Closing, s.endIdle)
+	return s
+}
+
+func (n *Node) senderTo(primary *redis.Client) *sender {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	s := n.senders[primary]
+	if s == nil {
+		if n.senders == nil || len(n.senders) > 1000 { // most are of primaries that have left the Cluster
+			n.senders = make(map[*redis.Client]*sender)
+		}
+		s = n.newSender()
+		s.capacity = batchesOver(primary)
+		n.senders[primary] = s
+	}
+	return s
+}
+
+// batchesOver returns how many batches may be in flight over the pool of c. The other half of the connections is left
+// to other users of the client, and no batch has to wait for a connection.
+func batchesOver(c *redis.Client) int { return min(max(c.Options().PoolSize/2, 1), maxInFlight) }
+
+// SendsOnce reports whether the client can be kept from repeating a command.
+func (n *Node) SendsOnce() bool {
+	_, ok := n.client.(Processor)
+	return ok
+}
+
+// CheckScripts runs a script that does nothing. It calls then with nil, or with
+// the reason why scripts do not run there. A plain acquisition needs no script, but without scripts its lease could be
+// neither renewed nor released. The script names the key of the lease, because proxies and Clusters choose the server
+// by it, and ACLs check it.
+func (n *Node) CheckScripts(ctx context.Context, key any, then func(err error)) {
+	c := &Command{Ctx: ctx}
+	c.cmd = redis.NewCmd(ctx, "EVAL", "return 1", 1, key)
+	c.cmd.SetFirstKeyPos(3)
+	c.Handler = HandlerFunc(func(_ *Command, _ any, err error) {
+		switch {
+		case err == nil:
+			n.scriptsWork.Store(true)
+		case IsForbidden(err) || IsReply(err) && !isRefusal(err):
+			err = scriptCheckError{fmt.Errorf("scripts, which renew and release leases, do not run there: %w", err)}
+		default:
+			err = scriptCheckError{err}
+		}
+		then(err)
+	})
+	n.Submit(c)
+}
+
+// ScriptsWork reports whether CheckScripts has succeeded.
+func (n *Node) ScriptsWork() bool { return n.scriptsWork.Load() }

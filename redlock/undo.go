@@ -1,0 +1,171 @@
+package redlock
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/schedule"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
+)
+
+// undo releases l on every node where it may have the key. The value of an answer is true if the key was there, and the
+// error is errReplyLost if that is unknown. A node that does not answer, or where a command of l may still arrive, is
+// left to its settler. The end of ctx does not stop the release.
+func (m *Manager) undo(ctx context.Context, l *lease) *phase {
+	l.withdrawCreates()
+	return m.release(ctx, l, l.mayExist)
+}
+
+func (m *Manager) release(ctx context.Context, l *lease, where func(node int) bool) *phase {
+	u := &undoPhase{l: l, unfinished: len(m.peers)}
+	u.init(m, m.cfg.OperationTimeout)
+	u.nodes = u.single[:]
+	if u.unfinished != 1 {
+		u.nodes = make([]releaseOnNode, u.unfinished)
+	}
+	u.timeoutEntry.Handler = (*undoTimeout)(u)
+	for i := range m.peers {
+		if where(i) {
+			u.prepare(ctx, i)
+		}
+	}
+	for i, p := range m.peers {
+		if c := &u.commands[i]; c.Handler != nil {
+			p.Submit(c)
+		} else {
+			u.finishNode(i, false, nil)
+		}
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.unfinished > 0 {
+		m.schedule.Set(&u.timeoutEntry, u.start.Add(u.timeout), 0)
+	}
+	return &u.phase
+}
+
+// undoPhase is the phase that releases a lease.
+type undoPhase struct {
+	phase
+	l            *lease
+	timeoutEntry schedule.Entry // then the nodes that have not answered are left to their settlers
+
+	mu         sync.Mutex
+	nodes      []releaseOnNode
+	single     [1]releaseOnNode
+	unfinished int
+}
+
+// releaseOnNode is the state of the release on one node.
+type releaseOnNode struct {
+	create createState // when the latest release was sent
+	stage  releaseStage
+	result releaseResult
+}
+
+type releaseStage uint8
+
+const (
+	releaseSent        releaseStage = iota
+	releaseAfterCreate              // it may have overtaken the command that creates the key, and is repeated after that
+	releaseDone
+)
+
+type releaseResult uint8
+
+const (
+	keyNotFound releaseResult = iota
+	keyUnknown                // a reply was lost, and the release was repeated
+	keyDeleted
+)
+
+// prepare returns the command that releases the lease on node i.
+func (u *undoPhase) prepare(ctx context.Context, i int) *transport.Command {
+	u.mu.Lock()
+	u.nodes[i].create = u.l.createState(i)
+	u.mu.Unlock()
+	c := &u.commands[i]
+	if c.Handler != nil { // a release was sent before
+		c = new(transport.Command)
+	}
+	c.Ctx, c.Node, c.Handler, c.Urgent, c.SendBefore = ctx, i, u, true, time.Now().Add(u.timeout)
+	u.l.prepareRelease(c)
+	return c
+}
+
+// resend releases the lease on node i once more.
+func (u *undoPhase) resend(ctx context.Context, i int) { u.m.peers[i].Submit(u.prepare(ctx, i)) }
+
+func (l *lease) prepareRelease(c *transport.Command) {
+	c.CallScript(wire.Release, []any{l.keyArg}, l.tokenArg, l.noticeChannel())
+}
+
+func (u *undoPhase) OnReply(c *transport.Command, v any, err error) {
+	i, p := c.Node, u.m.peers[c.Node]
+	u.mu.Lock()
+	r := &u.nodes[i]
+	deleted := v == int64(1)
+	settled := u.l.releaseAnswered(i, r.create, deleted && (r.create != createPending || p.SendsOnce()), err)
+	again := err != nil && !transport.NotExecuted(err) && r.result == keyNotFound
+	overtook := !settled && err == nil && r.stage == releaseSent
+	if deleted {
+		r.result = keyDeleted
+	} else if again {
+		r.result = keyUnknown
+	}
+	if overtook {
+		r.stage = releaseAfterCreate
+	}
+	result := r.result
+	u.mu.Unlock()
+
+	if !settled {
+		p.settler.add(u.l)
+	}
+	switch {
+	case again:
+		u.resend(c.Ctx, i)
+	case overtook:
+		resend := func() { u.resend(c.Ctx, i) }
+		if !u.l.onCreateAnswered(i, resend) {
+			resend() // it was answered meanwhile
+		}
+	default:
+		if settled {
+			p.settler.update(u.l, true)
+		}
+		if result == keyUnknown && err == nil {
+			err = errReplyLost
+		}
+		u.finishNode(i, result == keyDeleted, err)
+	}
+}
+
+// finishNode ends the release on node i.
+func (u *undoPhase) finishNode(i int, found bool, err error) {
+	u.mu.Lock()
+	u.nodes[i].stage = releaseDone
+	u.unfinished--
+	if u.unfinished == 0 {
+		u.m.schedule.Remove(&u.timeoutEntry)
+	}
+	u.mu.Unlock()
+	u.answer(answer{i, found, err})
+}
+
+// undoTimeout is an undoPhase as the handler of its timeoutEntry.
+type undoTimeout undoPhase
+
+// OnDue leaves the nodes that have not answered to their settlers.
+func (u *undoTimeout) OnDue() (then func()) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for i := range u.nodes {
+		if u.nodes[i].stage != releaseDone {
+			u.m.peers[i].settler.add(u.l)
+		}
+	}
+	return nil
+}
