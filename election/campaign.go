@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"math"
-	"math/rand/v2"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
+	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -17,34 +17,50 @@ import (
 // campaign waits for the lease and acquires it. It returns nil when ctx has ended, and redlock.ErrClosed when the Manager
 // is closed.
 //
-// It reads the lease before it tries to acquire it: while somebody leads, a candidate costs each node one read per TTL.
+// It reads the lease before it tries to acquire it, except right after a release: while somebody leads, a candidate costs each
+// node one read per TTL.
 func (e *Elector) campaign(ctx context.Context, w *redlock.Watch) (*term, error) {
-	collisions := 0 // attempts in a row that no candidate won
-	for {
-		var t *term
-		held, wait, err := e.readHolder(ctx)
+	var collisions backoff.Collisions
+	for released := false; ; {
+		var (
+			t    *term
+			held bool
+			wait time.Duration
+			err  error
+			q    *redlock.QuorumError
+		)
+		if !released {
+			held, wait, err = e.readHolder(ctx)
+		}
+		begin := time.Now()
 		if err == nil && !held {
 			t, err = e.tryAcquire(ctx)
 		}
 		switch {
 		case t != nil:
-			return t, nil // lead notes the success when the renewals have begun
+			e.noteVacancy() // which nobody has read after a release
+			return t, nil
 		case err == nil && held:
 			collisions = 0
 		case err == nil:
-			wait = e.collisionDelay(5*time.Millisecond, collisions)
-			collisions++
-		case isSplit(err) && collisions < maxSplits: // a node is silent, and each attempt waits for it
-			pause(ctx, e.collisionDelay(100*time.Millisecond, collisions)) // not w.Wait: the others' releases wake all at once
-			collisions++
+			wait = collisions.Next(time.Since(begin), e.cfg.RetryPeriod)
+		case errors.As(err, &q) && q.Split() && collisions < maxSplits:
+			// Not w.Wait: the releases of the other candidates would wake all at once.
+			backoff.Sleep(ctx, collisions.Next(time.Since(begin), e.cfg.RetryPeriod))
+			released = false
 			continue
 		default:
 			wait = jittered(e.cfg.RetryPeriod)
 		}
 		e.noteResult(ctx, err)
+		if released && err == nil { // read at once who was faster
+			released = false
+			continue
+		}
 		if err := w.Wait(ctx, wait); err != nil {
 			return nil, unlessEnded(ctx, err)
 		}
+		released = w.Released()
 	}
 }
 
@@ -54,7 +70,9 @@ func (e *Elector) waitUntilEligible(ctx context.Context, w *redlock.Watch, t *te
 	working, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(t.returned, cancel)()
-	e.observe(working, w)
+	if t.returned.Err() == nil {
+		e.observe(working, w)
+	}
 	<-t.returned.Done()
 
 	if errors.Is(context.Cause(t.ctx), ErrSteppedDown) {
@@ -66,11 +84,17 @@ func (e *Elector) waitUntilEligible(ctx context.Context, w *redlock.Watch, t *te
 
 // observe notes who leads until ctx ends.
 func (e *Elector) observe(ctx context.Context, w *redlock.Watch) {
-	for {
+	for vacant := time.Duration(0); ; {
 		held, ttl, err := e.readHolder(ctx)
 		e.noteResult(ctx, err)
-		if err != nil || !held { // an acquisition is not published
+		switch {
+		case err != nil:
 			ttl = jittered(e.cfg.RetryPeriod)
+		case held:
+			vacant = 0
+		default:
+			vacant = nextVacantWait(vacant, e.cfg.RetryPeriod)
+			ttl = vacant
 		}
 		if w.Wait(ctx, ttl) != nil {
 			return
@@ -78,9 +102,14 @@ func (e *Elector) observe(ctx context.Context, w *redlock.Watch) {
 	}
 }
 
+// nextVacantWait returns when to read a free lease again. An acquisition is not published, and mostly follows the release at once.
+func nextVacantWait(last, limit time.Duration) time.Duration {
+	return min(2*last+5*time.Millisecond, limit)
+}
+
 // readHolder reads who holds the lease, and notes it. ttl is the time after which the lease has to be read again.
 func (e *Elector) readHolder(ctx context.Context) (held bool, ttl time.Duration, err error) {
-	h, held, err := e.cfg.Manager.Holder(ctx, e.keys.Lease)
+	h, held, err := e.cfg.Manager.Holder(ctx, e.candidate.Keys.Lease)
 	if err != nil {
 		return false, 0, err
 	}
@@ -101,7 +130,7 @@ func (e *Elector) readHolder(ctx context.Context) (held bool, ttl time.Duration,
 // faster.
 func (e *Elector) tryAcquire(ctx context.Context) (*term, error) {
 	r := e.cfg.record(e.lastTransitions() + 1)
-	lock := e.cfg.Manager.NewLock(e.keys.Lease, e.lockOptions(r)...)
+	lock := e.newLock(r)
 	if e.uncertainSince.IsZero() {
 		e.uncertainSince = r.AcquireTime.Time
 	}
@@ -124,26 +153,8 @@ func (e *Elector) tryAcquire(ctx context.Context) (*term, error) {
 	return nil, err
 }
 
-// maxSplits is how often a candidate tries again soon after isSplit. If that lasts, some nodes are out of order.
+// maxSplits is how often a candidate tries again soon after candidates have split the nodes. If that lasts, some nodes are out of order.
 const maxSplits = 6
-
-// collisionDelay returns the time until the next attempt after a number of collisions in a row.
-func (e *Elector) collisionDelay(first time.Duration, collisions int) time.Duration {
-	return rand.N(min(e.cfg.RetryPeriod, first<<min(collisions, 10)) + 1)
-}
-
-// pause waits for d, or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, d)
-	defer cancel()
-	<-ctx.Done()
-}
-
-// isSplit reports whether a majority of the nodes answered, but several candidates have got a part of them, and none a majority.
-func isSplit(err error) bool {
-	q := (*redlock.QuorumError)(nil)
-	return errors.As(err, &q) && len(q.NodeErrors) < q.Required && q.Succeeded < q.Required
-}
 
 // isOwnAttempt reports whether l shows an acquisition of this candidate whose reply was lost. It never became a term.
 func (e *Elector) isOwnAttempt(l Leader) bool {
@@ -151,17 +162,15 @@ func (e *Elector) isOwnAttempt(l Leader) bool {
 		time.Now().Before(e.uncertainUntil)
 }
 
-func (e *Elector) lockOptions(r rl.LeaderElectionRecord) []redlock.LockOption {
-	options := []redlock.LockOption{
-		redlock.WithExpiry(e.cfg.LeaseDuration),
-		redlock.WithAttempts(1),
-		redlock.WithRenewDeadline(min(e.cfg.RenewDeadline, e.cfg.Manager.Validity(e.cfg.LeaseDuration))),
-		redlock.WithMetadata(record.Encode(r, e.cfg.Advertise)),
-	}
-	if e.cfg.hasEpochs() {
-		options = append(options, redlock.WithQuorumFencing(e.keys.Epoch), redlock.WithFenceFloor(e.fenceFloor))
-	}
-	return options
+// newLock returns the Lock for a term with the record r. The schedule of the Manager renews its lease.
+func (e *Elector) newLock(r rl.LeaderElectionRecord) *redlock.Lock {
+	c := &e.cfg
+	every := max(c.RetryPeriod, time.Millisecond)
+	return e.candidate.NewLock(c.LeaseDuration, record.Encode(r, c.Advertise),
+		record.Timeout{After: c.RenewDeadline, Name: "RenewDeadline"},
+		redlock.WithAutoRenew(every),
+		redlock.WithRenewDeadline(min(max(c.RenewDeadline, every+1), c.Manager.Validity(c.LeaseDuration))),
+		redlock.WithRenewalTimer(e.metrics.observeRenewal))
 }
 
 // record returns what is stored with the lease for others to read. With epochs they derive LeaderTransitions from the
@@ -181,14 +190,14 @@ func (e *Elector) noteResult(ctx context.Context, err error) {
 		return
 	}
 	switch {
-	case err == nil && e.failing:
+	case err == nil && e.failure != nil:
 		e.logger.Info("Election continues")
-	case err != nil && !e.failing:
+	case err != nil && e.failure == nil:
 		e.logger.Error(err, "Election is interrupted; retrying every RetryPeriod")
 	case err != nil:
 		e.logger.V(1).Info("Election is still interrupted", "reason", err.Error())
 	}
-	e.failing = err != nil
+	e.failure = err
 }
 
 // unlessEnded returns err, or nil if ctx has ended: that is not a failure.
@@ -200,4 +209,4 @@ func unlessEnded(ctx context.Context, err error) error {
 }
 
 // jittered returns d less up to a quarter of it, at random: so candidates that began together drift apart.
-func jittered(d time.Duration) time.Duration { return d - rand.N(d/4+1) }
+func jittered(d time.Duration) time.Duration { return d - backoff.UpTo(d/4) }

@@ -37,7 +37,7 @@ type Config struct {
 	// (LeaseDuration less clock drift) ends before. Defaults to 10s.
 	RenewDeadline time.Duration
 
-	// RetryPeriod is the time between two renewals, less up to a quarter of it at random. It is also the time between two
+	// RetryPeriod is the time between two renewals. It is also the time between two
 	// attempts while Redis cannot be reached, and between two reads of the lease where releases cannot be received.
 	// RenewDeadline must be more than 1.2 times as long. Defaults to 2s.
 	RetryPeriod time.Duration

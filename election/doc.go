@@ -74,8 +74,8 @@
 // # Many elections
 //
 // One process can take part in thousands of elections with one Manager. They share one subscription connection per node and
-// the connection pools of the clients. A follower costs one goroutine, the one that calls Run. A leader costs two more, for
-// the renewals and for OnStartedLeading. Renewals are spread over time. A pool of a few dozen connections is enough.
+// the connection pools of the clients. A follower costs one goroutine, the one that calls Run. A leader costs one more, for
+// OnStartedLeading. Renewals that are due together share a round trip. A pool of a few dozen connections is enough.
 //
 // # Metrics
 //

@@ -35,16 +35,16 @@ var (
 // Elector is one candidate of one election. It is safe for concurrent use. IsLeader, Epoch, Leader and Check answer
 // immediately, from memory.
 type Elector struct {
-	cfg      Config
-	keys     record.Keys
-	lease    string // namespace/name
-	logger   logr.Logger
-	notifier leaderNotifier
-	metrics  *metrics // nil without Config.Registerer
+	cfg       Config
+	candidate record.Candidate
+	lease     string // namespace/name
+	logger    logr.Logger
+	notifier  leaderNotifier
+	metrics   *metrics // nil without Config.Registerer
 
 	running atomic.Bool
 	term    atomic.Pointer[term] // the latest of this candidate, which may have ended
-	failing bool                 // the last attempt failed; used by Run only
+	failure error                // of the last attempt; used by Run only
 
 	mu       sync.Mutex
 	observed observation
@@ -70,11 +70,11 @@ func New(cfg Config) (*Elector, error) {
 		return nil, err
 	}
 	e := &Elector{
-		cfg:      cfg,
-		keys:     keys,
-		lease:    cfg.Namespace + "/" + cfg.Name,
-		notifier: leaderNotifier{onLeader: cfg.OnLeader, onNewLeader: cfg.Callbacks.OnNewLeader},
-		logger:   cfg.Logger.WithValues("lease", klog.KRef(cfg.Namespace, cfg.Name), "identity", cfg.Identity),
+		cfg:       cfg,
+		candidate: record.Candidate{Manager: cfg.Manager, Keys: keys, HasEpochs: cfg.hasEpochs(), FenceFloor: cfg.FenceFloor},
+		lease:     cfg.Namespace + "/" + cfg.Name,
+		notifier:  leaderNotifier{onLeader: cfg.OnLeader, onNewLeader: cfg.Callbacks.OnNewLeader},
+		logger:    cfg.Logger.WithValues("lease", klog.KRef(cfg.Namespace, cfg.Name), "identity", cfg.Identity),
 	}
 	if cfg.Registerer != nil {
 		e.metrics = newMetrics(e)
@@ -89,6 +89,20 @@ func New(cfg Config) (*Elector, error) {
 // Manager is closed, if the Elector is already running, or if Config.Registerer refuses the metrics. Run does not return
 // because of problems with Redis. It may be called again after it has returned.
 func (e *Elector) Run(ctx context.Context) error {
+	return e.run(ctx, func(w *redlock.Watch) error {
+		for {
+			t, err := e.campaign(ctx, w)
+			if t == nil {
+				return err
+			}
+			e.lead(ctx, t, e.cfg.Callbacks.OnStartedLeading)
+			e.waitUntilEligible(ctx, w, t)
+		}
+	})
+}
+
+// run calls loop while the metrics are registered and the lease is watched.
+func (e *Elector) run(ctx context.Context, loop func(*redlock.Watch) error) error {
 	defer utilruntime.HandleCrashWithContext(ctx)
 	if !e.running.CompareAndSwap(false, true) {
 		return fmt.Errorf("election %s: it is already running", e.lease)
@@ -100,17 +114,10 @@ func (e *Elector) Run(ctx context.Context) error {
 	defer e.metrics.unregister(e.cfg.Registerer)
 	defer e.notifier.drain(e.cfg.RetryPeriod)
 
-	w := e.cfg.Manager.Watch(e.keys.Lease)
+	w := e.cfg.Manager.Watch(e.candidate.Keys.Lease)
 	defer w.Close()
 	w.Poll, w.Metadata = pollEvery(e.cfg.RetryPeriod), true // the metadata contains what the leader advertises
-	for {
-		t, err := e.campaign(ctx, w)
-		if t == nil {
-			return err
-		}
-		e.lead(ctx, t)
-		e.waitUntilEligible(ctx, w, t)
-	}
+	return loop(w)
 }
 
 // pollEvery returns the redlock.Watch.Poll with which the lease is read at least every d: the Watch adds up to half of it.

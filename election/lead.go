@@ -15,7 +15,9 @@ var errDone = errors.New("the work is done")
 //
 // Lead returns the error of fn, joined with ErrLost if the lease was lost before fn had returned, and otherwise with
 // ErrSteppedDown if fn had to stop because this leader was asked to step down. If ctx ends before fn was run, it returns the
-// error of ctx. Errors in cfg are reported as by New. Callbacks.OnStartedLeading must not be set; the other callbacks are
+// error of ctx, with the text of the last error of Redis if the election was interrupted.
+//
+// Errors in cfg are reported as by New. Callbacks.OnStartedLeading must not be set; the other callbacks are
 // optional.
 func Lead(ctx context.Context, cfg Config, fn func(ctx context.Context) error) error {
 	if fn == nil {
@@ -54,6 +56,15 @@ func Lead(ctx context.Context, cfg Config, fn func(ctx context.Context) error) e
 	case err != nil:
 		return err
 	default:
+		return e.interrupted(ctx, e.failure)
+	}
+}
+
+// interrupted returns the error of ctx, with the last cause of the wait if there is one. That is not wrapped, so that errors.Is
+// says only why the call returned.
+func (e *Elector) interrupted(ctx context.Context, last error) error {
+	if last == nil {
 		return ctx.Err()
 	}
+	return fmt.Errorf("election %s: %w; before that: %v", e.lease, ctx.Err(), last)
 }

@@ -1,8 +1,6 @@
 package election
 
 import (
-	"context"
-	"fmt"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/record"
@@ -51,9 +49,8 @@ func (l Leader) equal(other Leader) bool {
 
 // observation is what a candidate has observed of the election. Elector.mu guards its fields.
 type observation struct {
-	leader   Leader // of the latest term, also after its end
-	vacant   bool   // nobody leads
-	maxEpoch uint64 // of all observed terms
+	leader Leader // of the latest term, also after its end
+	vacant bool   // nobody leads
 }
 
 // noteLeader notes that l leads, which may be this candidate.
@@ -61,7 +58,7 @@ func (e *Elector) noteLeader(l Leader) {
 	e.mu.Lock()
 	before := e.observed.leader
 	e.observed.leader, e.observed.vacant = l, false
-	e.observed.maxEpoch = max(e.observed.maxEpoch, l.Epoch)
+	e.candidate.NoteEpoch(l.Epoch)
 	e.notifier.notify(l)
 	e.mu.Unlock()
 	if l.sameTerm(before) {
@@ -109,20 +106,4 @@ func (e *Elector) lastTransitions() int {
 		return l.Transitions
 	}
 	return -1
-}
-
-// fenceFloor returns what the next epoch must exceed. Without it a Redis that has lost its counter would start again at 1.
-func (e *Elector) fenceFloor(ctx context.Context) (uint64, error) {
-	observed := e.lastObserved().maxEpoch
-	if e.cfg.FenceFloor == nil {
-		return observed, nil
-	}
-	bounded, cancel := context.WithTimeout(ctx, e.cfg.RenewDeadline)
-	defer cancel()
-	floor, err := e.cfg.FenceFloor(bounded)
-	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
-		// err is not wrapped: a DeadlineExceeded would say that the caller has given up.
-		err = fmt.Errorf("Config.FenceFloor: no result within RenewDeadline, %v: %v", e.cfg.RenewDeadline, err)
-	}
-	return max(floor, observed), err
 }

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/ndyakov/go-redlock/redlock"
 )
 
 // metrics are the Prometheus metrics of one candidate. All methods of a nil *metrics do nothing.
@@ -48,8 +50,8 @@ func newMetrics(e *Elector) *metrics {
 			Help: "Terms of this candidate that ended by losing the lease. 'name' is the election; 'reason' is expired, unreachable or gone.",
 		}, []string{"reason"}),
 	}
-	for _, reason := range []string{lossExpired, lossUnreachable, lossGone} {
-		m.losses.WithLabelValues(reason)
+	for _, reason := range []redlock.LossReason{redlock.LossExpired, redlock.LossUnreachable, redlock.LossGone} {
+		m.losses.WithLabelValues(string(reason))
 	}
 	m.all = []prometheus.Collector{
 		gauge("master_status", "1 while this candidate leads, 0 otherwise. 'name' is the election.",
@@ -101,8 +103,8 @@ func (m *metrics) observeRenewal(d time.Duration) {
 	}
 }
 
-func (m *metrics) countLoss(reason string) {
+func (m *metrics) countLoss(reason redlock.LossReason) {
 	if m != nil {
-		m.losses.WithLabelValues(reason).Inc()
+		m.losses.WithLabelValues(string(reason)).Inc()
 	}
 }

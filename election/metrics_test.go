@@ -123,8 +123,8 @@ func TestLossWithoutAnAnswerIsCountedAsUnreachable(t *testing.T) {
 				time.Sleep(time.Minute)
 				sever(a.link)
 				time.Sleep(time.Second)
-				for _, reason := range []string{lossUnreachable, lossGone, lossExpired} {
-					if n := value(t, registry, "losses_total", "ns/name", reason); (n == 1) != (reason == lossUnreachable) {
+				for _, reason := range []string{"unreachable", "gone", "expired"} {
+					if n := value(t, registry, "losses_total", "ns/name", reason); (n == 1) != (reason == "unreachable") {
 						t.Errorf("%v losses are counted as %s", n, reason)
 					}
 				}

@@ -31,14 +31,14 @@ func (e *Elector) Proclaim(ctx context.Context, value string) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	for {
+	for last := error(nil); ; {
 		err := t.lock.SetMetadata(ctx, record.Encode(t.record, value))
 		switch {
 		case err == nil:
 			e.noteAdvertised(t, value)
 			return nil
 		case ctx.Err() != nil:
-			return ctx.Err()
+			return e.interrupted(ctx, last)
 		case errors.Is(err, redlock.ErrLockLost):
 			return fmt.Errorf("election %s: %w: %w", e.lease, ErrLost, err)
 		case errors.Is(err, redlock.ErrNotHeld):
@@ -46,6 +46,7 @@ func (e *Elector) Proclaim(ctx context.Context, value string) error {
 		case !errors.Is(err, redlock.ErrInconclusive):
 			return fmt.Errorf("election %s: %w", e.lease, err)
 		}
+		last = err
 		select {
 		case <-time.After(jittered(e.cfg.RetryPeriod)):
 		case <-t.lock.Lost():

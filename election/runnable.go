@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
+
+	"github.com/ndyakov/go-redlock/redlock"
 )
 
 // Starter is the work of an ElectedRunnable: a controller-runtime Runnable, such as a controller. Start returns when ctx ends. If it
@@ -26,8 +27,6 @@ type ElectedRunnable struct {
 	*Elector
 	construct func() (Starter, error)
 	restarts  bool
-
-	attempt *attempt // the current one; used by Start
 }
 
 // Runnable returns an ElectedRunnable that runs r for one term at most. When the term ends early, Start returns an error, which
@@ -59,24 +58,16 @@ func newElectedRunnable(cfg Config, restarts bool, construct func() (Starter, er
 	if cfg.Callbacks.OnStartedLeading != nil {
 		return nil, invalid("Callbacks.OnStartedLeading", "set", "the Runnable is started instead")
 	}
-	r := &ElectedRunnable{construct: construct, restarts: restarts}
-	cfg.Callbacks.OnStartedLeading = func(ctx context.Context) { r.attempt.run(ctx) }
-	onStoppedLeading := cfg.Callbacks.OnStoppedLeading
-	cfg.Callbacks.OnStoppedLeading = func() {
-		if !r.term.Load().lock.Held() {
-			close(r.attempt.lost)
-		}
-		if onStoppedLeading != nil {
-			onStoppedLeading()
-		}
+	cfg.Callbacks.OnStartedLeading = func(context.Context) {} // every term has its own work
+	if cfg.Callbacks.OnStoppedLeading == nil {
+		cfg.Callbacks.OnStoppedLeading = func() {}
 	}
 	cfg.ReleaseOnCancel = true
 	elector, err := New(cfg)
 	if err != nil {
 		return nil, err
 	}
-	r.Elector = elector
-	return r, nil
+	return &ElectedRunnable{Elector: elector, construct: construct, restarts: restarts}, nil
 }
 
 // Start takes part in the election until ctx ends. It returns nil when the work has returned and the lease is released. It
@@ -85,89 +76,62 @@ func newElectedRunnable(cfg Config, restarts bool, construct func() (Starter, er
 // With Runnable it also returns ErrLost as soon as the lease is lost, even if the work has not returned, unless ctx has ended
 // before; and ErrSteppedDown when the work has returned after StepDown or RequestStepDown.
 func (r *ElectedRunnable) Start(ctx context.Context) error {
-	for {
-		ended, err := r.leadOnce(ctx)
-		switch {
-		case ctx.Err() != nil || ended == nil:
-			return err
-		case !r.restarts:
-			return fmt.Errorf("election %s: %w", r.lease, errors.Join(ended, err))
-		case err != nil && !errors.Is(err, context.Canceled):
-			r.logger.Info("The work of the last term returned an error", "error", err.Error())
-		}
-		if errors.Is(ended, ErrSteppedDown) { // let another candidate acquire the lease
-			select {
-			case <-time.After(r.cfg.RetryPeriod):
-			case <-ctx.Done():
+	result := make(chan error, 2)
+	go func() { // after a loss it ends with the work
+		result <- r.run(ctx, func(w *redlock.Watch) (err error) {
+			for again := true; again; {
+				again, err = r.leadOnce(ctx, w, result)
 			}
-		}
-	}
+			return err
+		})
+	}()
+	return <-result
 }
 
 // Run calls Start.
 func (r *ElectedRunnable) Run(ctx context.Context) error { return r.Start(ctx) }
 
-// leadOnce constructs the work, waits until this candidate leads, and runs the work. ended is the reason for which the work had
-// to stop; it is nil if the work failed, was never started, or may still run. err is the error of the work, why it was
-// not started, or ErrLost if it may still run.
-func (r *ElectedRunnable) leadOnce(ctx context.Context) (ended, err error) {
+// leadOnce constructs the work, waits until this candidate leads, and runs the work. It reports whether another term follows.
+// If Start must not wait for the work, its result goes to early.
+func (r *ElectedRunnable) leadOnce(ctx context.Context, w *redlock.Watch, early chan<- error) (again bool, err error) {
 	starter, err := r.construct()
 	if err != nil {
-		return nil, fmt.Errorf("election %s: constructing the work: %w", r.lease, err)
+		return false, fmt.Errorf("election %s: constructing the work: %w", r.lease, err)
 	}
 	warm, endWarmup := context.WithCancel(ctx)
 	defer endWarmup()
 	if s, ok := starter.(interface{ Warmup(context.Context) error }); ok {
 		if err := s.Warmup(warm); err != nil {
-			return nil, fmt.Errorf("election %s: warming up: %w", r.lease, err)
+			return false, fmt.Errorf("election %s: warming up: %w", r.lease, err)
 		}
 	}
-	campaign, withdraw := context.WithCancel(ctx)
+	t, err := r.campaign(ctx, w)
+	if t == nil {
+		return false, err
+	}
+	var ended error // why the work had to stop; nil if it failed before
+	candidature, withdraw := context.WithCancel(ctx)
 	defer withdraw()
-	a := &attempt{starter: starter, endWarmup: endWarmup, withdraw: withdraw, lost: make(chan struct{})}
-	r.attempt = a
-	done := make(chan error, 1)
-	go func() { done <- r.Elector.Run(campaign) }()
-
-	lost := a.lost
-	if r.restarts {
-		lost = nil // the new work must not start before the old work has returned
-	}
-	select {
-	case <-lost:
-		if ctx.Err() == nil {
-			// Run returns when the work does.
-			return nil, fmt.Errorf("election %s: %w, and the work may still run", r.lease, ErrLost)
+	r.lead(candidature, t, func(term context.Context) {
+		defer context.AfterFunc(term, endWarmup)() // a controller's workers run until their queue ends
+		if err = starter.Start(term); err == nil {
+			<-term.Done() // it may have left its work to other goroutines
 		}
-		err = <-done // a manager that is stopping waits for the work
-	case err = <-done:
+		if ended = context.Cause(term); ended == nil || !r.restarts {
+			withdraw()
+		}
+	})
+	if !r.restarts && ctx.Err() == nil && t.returned.Err() == nil { // a manager that is stopping waits for the work
+		early <- fmt.Errorf("election %s: %w, and the work may still run", r.lease, ErrLost)
 	}
-	if a.started {
-		return a.ended, a.err
+	r.waitUntilEligible(candidature, w, t)
+	switch {
+	case ctx.Err() != nil || ended == nil:
+		return false, err
+	case !r.restarts:
+		return false, fmt.Errorf("election %s: %w", r.lease, errors.Join(ended, err))
+	case err != nil && !errors.Is(err, context.Canceled):
+		r.logger.Info("The work of the last term returned an error", "error", err.Error())
 	}
-	return nil, err
-}
-
-// attempt is one candidature of an ElectedRunnable: it ends with the first term.
-type attempt struct {
-	starter   Starter
-	endWarmup context.CancelFunc // ends what Warmup has started
-	withdraw  context.CancelFunc // ends the candidature
-	lost      chan struct{}      // closed when the lease is lost
-
-	// Set by run, valid after Elector.Run has returned.
-	started bool
-	ended   error // the cause with which the context of the work ended, if any
-	err     error // of the work
-}
-
-// run is the work of a term. What Warmup has started ends with the term: a controller's workers run until their queue ends.
-func (a *attempt) run(ctx context.Context) {
-	defer a.withdraw()
-	defer context.AfterFunc(ctx, a.endWarmup)()
-	a.started = true
-	if a.err = a.starter.Start(ctx); a.err == nil {
-		<-ctx.Done() // it may have left its work to other goroutines
-	}
-	a.ended = context.Cause(ctx)
+	return true, nil
 }

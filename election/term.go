@@ -86,16 +86,15 @@ func EpochFrom(ctx context.Context) (epoch uint64, ok bool) {
 
 // lead runs a term from its beginning to its end. It returns when others may lead. Work that ignores its context may still
 // run then.
-func (e *Elector) lead(ctx context.Context, t *term) {
+func (e *Elector) lead(ctx context.Context, t *term, work func(context.Context)) {
 	defer close(t.done)
 	e.term.Store(t)
-	r := e.startRenewing(t) // before anything is logged: a blocked log must not cost the lease
-	defer r.stop()
+	defer t.lock.StopRenewing() // also if a callback panics
 	e.noteResult(ctx, nil)
 	e.noteLeader(t.leader)
 	<-t.proclaiming
 	e.logger.Info("Started leading", "epoch", t.epoch)
-	go t.work(e.cfg.Callbacks.OnStartedLeading)
+	go t.work(work)
 
 	// 1. Wait for a reason to stop, and tell the work.
 	select {
@@ -120,8 +119,8 @@ func (e *Elector) lead(ctx context.Context, t *term) {
 	e.noteVacancy()
 	<-t.began // the lease may be lost before the goroutine of the work runs
 	e.cfg.Callbacks.OnStoppedLeading()
-	if err := r.stop(); lost {
-		t.err = e.endLost(t, err)
+	if t.lock.StopRenewing(); lost {
+		t.err = e.endLost(t)
 	} else {
 		t.err = e.endReleased(ctx, t)
 	}
@@ -135,15 +134,12 @@ func (t *term) work(onStartedLeading func(context.Context)) {
 	onStartedLeading(t.ctx)
 }
 
-// endLost reports the end of a term whose lease was lost. renewal is the error of the last renewal, or nil.
-func (e *Elector) endLost(t *term, renewal error) error {
-	reason := lossReason(renewal)
+// endLost reports the end of a term whose lease was lost.
+func (e *Elector) endLost(t *term) error {
+	why := t.lock.Err()
+	reason := redlock.ReasonForLoss(why)
 	e.metrics.countLoss(reason)
-	values := []any{"epoch", t.epoch, "reason", reason}
-	if renewal != nil {
-		values = append(values, "error", renewal.Error())
-	}
-	e.logger.Info("Stopped leading: the lease is lost", values...)
+	e.logger.Info("Stopped leading: the lease is lost", "epoch", t.epoch, "reason", string(reason), "error", why.Error())
 	return ErrLost
 }
 

@@ -52,7 +52,7 @@ func (l *Lock) TryLock(ctx context.Context) error {
 const maxCollisions = 5
 
 func (l *Lock) acquireWithinAttempts(ctx context.Context) (err error) {
-	for attempts, collisions := 1, 0; ; {
+	for attempts, collisions := 1, backoff.Collisions(0); ; {
 		if err = l.acquireOnce(ctx, false, err); err == nil || isFinal(err) {
 			return err
 		}
@@ -61,8 +61,7 @@ func (l *Lock) acquireWithinAttempts(ctx context.Context) (err error) {
 		case attempts < l.opts.attempts:
 			attempts++
 		case collisions < maxCollisions && l.collided(ctx, err):
-			delay = l.m.collisionDelay(collisions)
-			collisions++
+			delay = collisions.Next(0, l.m.cfg.RetryDelay)
 		default:
 			return err
 		}
@@ -220,16 +219,11 @@ func isFinal(err error) bool {
 // refuses does not tell whether the lease there is that of the holder or of a contender.
 func (l *Lock) collided(ctx context.Context, err error) bool {
 	var q *QuorumError
-	if l.m.Mode() == ModeSingle || !errors.As(err, &q) || !q.Contended() && !q.isSplit() {
+	if l.m.Mode() == ModeSingle || !errors.As(err, &q) || !q.Contended() && (!q.Split() || q.hasSilentNode()) {
 		return false
 	}
 	_, held, _ := l.m.Holder(ctx, l.key)
 	return !held
-}
-
-// collisionDelay returns the time until the next attempt after a number of collisions in a row.
-func (m *Manager) collisionDelay(collisions int) time.Duration {
-	return backoff.UpTo(min(m.cfg.RetryDelay, 5*time.Millisecond<<min(collisions, 10)))
 }
 
 // interruptedError reports that ctx or the Manager ended, and why the last attempt before that failed.

@@ -4,7 +4,9 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -109,4 +111,57 @@ func TestHooksSeeAllCommands(t *testing.T) {
 		}
 		mu.Unlock()
 	}
+}
+
+func TestLockReportsACommandThatItsScriptMayNotCall(t *testing.T) {
+	s := newSite(t, 1)
+	for _, command := range []string{"get", "set", "incr"} {
+		must(t, s.servers[0].Client().Do(t.Context(), "ACL", "SETUSER", command, "on", ">secret", "~*", "+@all", "-"+command).Err())
+		m := s.manager(t, redlock.Config{}, func(o *redis.Options) { o.Username, o.Password = command, "secret" })
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		err := m.NewLock("k", redlock.WithFencingToken("counter")).Lock(ctx)
+		if ctx.Err() != nil || !strings.Contains(quorumError(t, err).Error(), "allow them to this user") {
+			t.Errorf("without %s: %v", command, err)
+		}
+	}
+}
+
+func TestUnlockDoesNotWaitForANodeThatIsDown(t *testing.T) {
+	for _, fail := range []func(*bubble.Link){(*bubble.Link).Cut, (*bubble.Link).Silence} {
+		inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
+			p := w.instance(t, redlock.Config{})
+			l := p.NewLock("k", redlock.WithAutoRenew(time.Second))
+			must(t, l.TryLock(t.Context()))
+			synctest.Wait()
+			fail(p.links[2])
+			time.Sleep(1700 * time.Millisecond)
+			begin := time.Now()
+			q := quorumError(t, l.Unlock(t.Context()))
+			if took := time.Since(begin); took > 0 || q.Unwrap() != nil || q.NodeErrors[2] == nil {
+				t.Errorf("after %v: %v", took, q)
+			}
+			p.links[2].Mend()
+			time.Sleep(5 * time.Second)
+			w.wantFree(t, "k")
+		})
+	}
+}
+
+func TestStopRenewingLeavesOneLeaseToExpire(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, w world) {
+		var renewals atomic.Int32
+		l := w.instance(t, redlock.Config{}).NewLock("k", redlock.WithAutoRenew(10*time.Second),
+			redlock.WithRenewalTimer(func(time.Duration) { renewals.Add(1) }))
+		for range 2 {
+			must(t, l.Lock(t.Context()))
+			time.Sleep(45 * time.Second)
+			l.StopRenewing()
+			until := l.ValidUntil()
+			<-l.Lost()
+			if n := renewals.Swap(0); n != 4 || !time.Now().Equal(until) || redlock.ReasonForLoss(l.Err()) != redlock.LossExpired {
+				t.Errorf("lost %v late, after %d renewals: %v", time.Since(until), n, l.Err())
+			}
+		}
+	})
 }

@@ -67,15 +67,20 @@ func (e *QuorumError) Contended() bool {
 	return e.Operation == "acquire" && e.refused > e.nodes-e.Required
 }
 
-// isSplit reports whether an acquisition got a part of the nodes that work, and others have the rest. It reports false if a node is
-// silent, because another attempt would wait for it again.
-func (e *QuorumError) isSplit() bool {
+// Split reports whether a majority of the nodes answered an acquisition, and others had the lease on some of them. Unless one of
+// those holds it, contenders have collided, and another attempt may succeed soon.
+func (e *QuorumError) Split() bool {
+	return e.Operation == "acquire" && e.refused > 0 && len(e.NodeErrors) < e.Required
+}
+
+// hasSilentNode reports whether another attempt would wait for a node again.
+func (e *QuorumError) hasSilentNode() bool {
 	for _, err := range e.NodeErrors {
 		if !transport.NotExecuted(err) {
-			return false
+			return true
 		}
 	}
-	return e.refused > 0 && len(e.NodeErrors) < e.Required
+	return false
 }
 
 // Gone reports whether a renewal, a release or SetMetadata failed because a majority of the nodes no longer has the lease: it was
@@ -110,6 +115,28 @@ func (e *QuorumError) Error() string {
 
 // Unwrap returns the error that QuorumError documents for the operation.
 func (e *QuorumError) Unwrap() error { return e.cause }
+
+// LossReason says why a lease was lost, in the words of logs and metrics.
+type LossReason string
+
+const (
+	LossExpired     LossReason = "expired"     // its validity ended without a renewal: the process was paused, or renews nothing
+	LossUnreachable LossReason = "unreachable" // too few nodes confirmed a renewal
+	LossGone        LossReason = "gone"        // it was deleted, or Redis has lost its data
+)
+
+// ReasonForLoss returns the reason in the error of a lost lease: that of Lock.Err, or of an EventLost.
+func ReasonForLoss(err error) LossReason {
+	var q *QuorumError
+	switch {
+	case !errors.As(err, &q):
+		return LossExpired
+	case q.Gone():
+		return LossGone
+	default:
+		return LossUnreachable
+	}
+}
 
 // failed wraps err with the operation and the key.
 func failed(operation, key string, err error) error {

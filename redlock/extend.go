@@ -70,17 +70,30 @@ type renewal struct {
 	err  error         // of the renewal that has ended
 }
 
+// lastVotes returns the answers to the last attempt that has ended, or else to the first one; nil without any. r may be nil.
+func (r *renewal) lastVotes() *votes {
+	switch {
+	case r == nil:
+		return nil
+	case r.votes == nil && r.attempt != nil:
+		return &r.attempt.votes
+	default:
+		return r.votes
+	}
+}
+
 // finish ends r. The caller holds Lock.mu.
 func (r *renewal) finish(t *term, err error) {
 	if t.renewal == r {
 		t.renewal = nil
 	}
-	if r.attempt != nil && r.votes == nil {
-		r.votes = &r.attempt.votes
-	}
+	r.votes = r.lastVotes()
 	r.attempt, r.err = nil, err
-	if err != nil && t.l.opts.autoRenew {
+	if err != nil && t.autoRenew {
 		t.renewAt = time.Now() // r may have shortened the validity, so the usual time may be too late
+	}
+	if observe := t.l.opts.onRenewal; observe != nil && !r.begin.IsZero() && (err == nil || t.state == lost) {
+		observe(time.Since(r.begin))
 	}
 	if r.done != nil {
 		close(r.done)

@@ -229,17 +229,12 @@ func (r *reporter) missed(t *term, a *renewAttempt, now boottime.Instant) {
 	}
 }
 
-// lost reports the loss of t. last is the renewal in progress, or nil. The caller holds Lock.mu.
-func (r *reporter) lost(t *term, last *renewal) {
-	if r == nil {
-		return
+// lost reports the loss of t. The caller holds Lock.mu.
+func (r *reporter) lost(t *term) {
+	if r != nil {
+		now := boottime.Now()
+		r.ofLease(EventLost, t, now, now.Sub(t.from), t.endErr)
 	}
-	err := failed("hold", r.key, ErrLockLost)
-	if last != nil && last.votes != nil {
-		err = last.votes.error("extend", r.key, ErrLockLost)
-	}
-	now := boottime.Now()
-	r.ofLease(EventLost, t, now, now.Sub(t.from), err)
 }
 
 func (r *reporter) ofLease(k EventKind, t *term, now boottime.Instant, took time.Duration, err error) {

@@ -22,6 +22,7 @@ type lockOptions struct {
 	counterKey    string
 	fenceFloor    func(context.Context) (uint64, error)
 	metadata      string
+	onRenewal     func(time.Duration)
 
 	autoRenew, deadline, fenced, agreed bool // given
 }
@@ -49,6 +50,12 @@ func WithAutoRenew(interval time.Duration) LockOption {
 // the last successful renewal. Then the lease is lost. The deadline must lie within the validity of the lease.
 func WithRenewDeadline(d time.Duration) LockOption {
 	return func(o *lockOptions) { o.renewDeadline, o.deadline = d, true }
+}
+
+// WithRenewalTimer calls observe with the duration of every renewal, from its first attempt until it is confirmed or the lease
+// is lost. It is meant for a histogram: observe must return at once, and must not call the Lock. Config.Observer has no such limits.
+func WithRenewalTimer(observe func(time.Duration)) LockOption {
+	return func(o *lockOptions) { o.onRenewal = observe }
 }
 
 // WithFencingToken gives each lease a token from the counter at counterKey, which is greater than all before. Never

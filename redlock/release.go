@@ -3,6 +3,7 @@ package redlock
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
@@ -14,7 +15,7 @@ import (
 // OperationTimeout at most, or twice as long if it needs a new connection. It is not stopped by the end of ctx.
 //
 // Unlock waits until a majority has confirmed the release. The other nodes have twice the time that the majority took, and
-// 5ms at least. It returns nil if every node confirmed. Otherwise the error is
+// 5ms at least, unless they are known to be down. It returns nil if every node confirmed. Otherwise the error is
 //   - a *QuorumError that is not ErrLockLost if a majority confirmed, but a node failed or has not answered. Such a
 //     node is released in the background;
 //   - ErrLockLost if the lease was lost before, or no majority confirmed that it still had the lease;
@@ -59,10 +60,11 @@ func (l *Lock) release(ctx context.Context, t *term, s state) error {
 			repliesLost++
 		}
 		deleted, _ := a.value.(bool)
-		if v.Count(a.node, deleted, a.err) == quorum.Granted && v.Granted == l.m.Quorum() && undone.outstanding > 0 {
-			undone.limitTime(max(2*time.Since(undone.start), minReleaseTime))
+		if v.Count(a.node, deleted, a.err) != quorum.Granted || v.Pending() == 0 {
+			return false
 		}
-		return false
+		undone.limitTime(max(2*time.Since(undone.start), minReleaseTime))
+		return !slices.ContainsFunc(l.m.peers, func(p *peer) bool { return !v.Nodes[p.index].Answered && !p.IsDown() })
 	})
 	v.FailUnanswered(func(int) error { return errUnanswered })
 	t.lease.withdrawCreates() // not earlier: a SET that succeeds meanwhile proves that nobody else has the lease

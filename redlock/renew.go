@@ -9,13 +9,26 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
+// StopRenewing ends the automatic renewal of the current lease, and does not release it. It is lost at the end of its validity,
+// unless Extend or Unlock comes first. The next lease of the Lock is renewed again.
+func (l *Lock) StopRenewing() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t := l.term
+	t.autoRenew = false
+	if r := t.renewal; r != nil && r.automatic {
+		r.finish(t, ErrInconclusive)
+	}
+	t.reschedule()
+}
+
 // advanceRenewal continues the renewal, or begins an automatic one that is due. The caller holds Lock.mu, and must call
 // the function that is returned, if any, when it has released it. The same goes for all functions here that return one.
 func (t *term) advanceRenewal(now boottime.Instant) (then func()) {
 	l, r := t.l, t.renewal
 	closing := l.m.ctx.Err() != nil
 	switch {
-	case r == nil && !closing && l.opts.autoRenew && !now.Mono().Before(t.renewAt.Add(-t.renewSlack)):
+	case r == nil && !closing && t.autoRenew && !now.Mono().Before(t.renewAt.Add(-t.renewSlack)):
 		t.renewal = &renewal{ttl: l.opts.expiry, automatic: true, retryFor: MaxExpiry}
 		if l.opts.deadline {
 			t.renewal.retryFor = l.opts.renewDeadline
@@ -155,7 +168,7 @@ func (t *term) renewed(a *renewAttempt) (then func()) {
 // be less than the usual TTL. The caller holds Lock.mu.
 func (t *term) scheduleRenewal(from boottime.Instant, ttl time.Duration) {
 	o := &t.l.opts
-	if !o.autoRenew {
+	if !t.autoRenew {
 		return
 	}
 	every := o.renewEvery

@@ -27,6 +27,7 @@ type term struct {
 
 	entry      schedule.Entry  // in the schedule: for the renewal, and for the end of the validity
 	renewAt    time.Time       // when the next automatic renewal is due
+	autoRenew  bool            // until StopRenewing
 	renewSlack time.Duration   // how much earlier it may be sent, together with others
 	renewal    *renewal        // in progress; nil if none is
 	unanswered []*renewAttempt // that are in flight to some node
@@ -102,7 +103,7 @@ func (l *Lock) hold(t *term, valid time.Duration) bool {
 		t.request = l.term.request
 	}
 	l.term = t
-	t.entry.Handler = t
+	t.entry.Handler, t.autoRenew = t, l.opts.autoRenew
 	t.scheduleRenewal(t.from, l.opts.expiry)
 	t.reschedule()
 	l.reporter.acquired(t)
@@ -147,7 +148,7 @@ func (t *term) reschedule() {
 	}
 	if r := t.renewal; r != nil {
 		sooner(r.dueAt, 0)
-	} else if t.l.m.ctx.Err() == nil {
+	} else if t.autoRenew && t.l.m.ctx.Err() == nil {
 		sooner(t.renewAt, t.renewSlack)
 	}
 	t.l.m.schedule.Set(&t.entry, at, slack)
@@ -177,13 +178,12 @@ func (t *term) end(s state, why error) bool {
 	}
 	t.state, t.endErr = s, why
 	t.l.m.schedule.Remove(&t.entry)
-	r := t.renewal
-	if r != nil {
+	if r := t.renewal; r != nil {
 		r.finish(t, s.cause())
 	}
 	if s == lost {
 		close(t.lost)
-		t.l.reporter.lost(t, r)
+		t.l.reporter.lost(t)
 	}
 	for cancel := range t.contexts { // functions that are called then have goroutines of their own
 		(*cancel)(s.cause())
@@ -203,7 +203,11 @@ func (l *Lock) endTerm(t *term, s state, why error) bool {
 // moment longer. The caller holds Lock.mu.
 func (t *term) expire() (release func()) {
 	l := t.l
-	if !t.end(lost, failed("hold", l.key, errValidityOver)) {
+	why := failed("hold", l.key, errValidityOver)
+	if v := t.renewal.lastVotes(); v != nil {
+		why = v.error("extend", l.key, errValidityOver)
+	}
+	if !t.end(lost, why) {
 		return func() {}
 	}
 	return func() {

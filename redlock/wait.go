@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
@@ -73,7 +74,7 @@ const maxQuickCollisions = 10
 func (l *Lock) acquireAsFirst(ctx context.Context, q *queue) error {
 	var refusedSince time.Time
 	var err error
-	for collisions := 0; ; {
+	for collisions := backoff.Collisions(0); ; {
 		if q.watch != nil && !q.heldUntil.IsZero() {
 			wait := min(time.Until(q.heldUntil), l.opts.expiry, maxCheckInterval)
 			q.heldUntil = time.Time{}
@@ -98,10 +99,10 @@ func (l *Lock) acquireAsFirst(ctx context.Context, q *queue) error {
 			q.watch.waitSubscribed(ctx)
 			continue
 		case (failure.Contended() || collisions < maxCollisions) && l.collided(ctx, err):
-			if collisions++; collisions <= maxQuickCollisions {
-				stop = l.m.sleep(ctx, l.m.collisionDelay(collisions-1))
+			if delay := collisions.Next(0, l.m.cfg.RetryDelay); collisions <= maxQuickCollisions {
+				stop = l.m.sleep(ctx, delay)
 			} else { // the contenders have died, and their keys stay until they expire
-				delay := min(l.m.cfg.RetryDelay, maxCheckInterval) << min(collisions-maxQuickCollisions, 10)
+				delay = min(l.m.cfg.RetryDelay, maxCheckInterval) << min(collisions-maxQuickCollisions, 10)
 				q.heldUntil = time.Now().Add(min(delay, failure.heldFor))
 			}
 		case failure.Contended():

@@ -69,7 +69,8 @@ func New(cfg Config) (*Lock, error) {
 			return nil, fmt.Errorf("resourcelock: Config.%w", err)
 		}
 	}
-	l := &Lock{cfg: cfg, keys: keys, transitions: -1}
+	l := &Lock{cfg: cfg, transitions: -1}
+	l.candidate = &record.Candidate{Manager: cfg.Manager, Keys: keys, HasEpochs: cfg.hasEpochs(), FenceFloor: cfg.FenceFloor}
 	l.contexts = make(map[*context.CancelCauseFunc]error)
 	l.log = cfg.Logger.WithValues("lease", l.Describe(), "identity", cfg.Identity)
 	return l, nil

@@ -89,3 +89,20 @@ func TestManagerThatDrainsDuringAnOutageEndsItsWorkBeforeAnotherLeads(t *testing
 		}
 	})
 }
+
+func TestWaitingFollowerNoticesThatAKeyWithALongTTLIsDeleted(t *testing.T) {
+	for _, ttl := range []time.Duration{0, time.Hour} {
+		inBoth(t, func(t *testing.T, s servers) {
+			for _, server := range s {
+				if _ = server.Set("{ns/name}:lease", "set by hand"); ttl > 0 {
+					server.SetTTL("{ns/name}:lease", ttl)
+				}
+			}
+			a := newCandidate(t, s.manager(t), "a", fast).run(t)
+			time.Sleep(10 * time.Second)
+			s.deleteLease()
+			time.Sleep(leaseDuration)
+			theLeader(t, a)
+		})
+	}
+}

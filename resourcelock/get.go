@@ -85,7 +85,7 @@ func (l *Lock) observe(ctx context.Context) (*observation, error) {
 		defer cancel()
 	}
 	before := time.Now()
-	h, held, err := l.cfg.Manager.Holder(ctx, l.keys.Lease)
+	h, held, err := l.cfg.Manager.Holder(ctx, l.candidate.Keys.Lease)
 	if err != nil {
 		return nil, l.wrap("reading", err)
 	}
@@ -127,7 +127,7 @@ func (o *observation) setExpiry(before time.Time, ttl time.Duration) {
 func (l *Lock) noteHolder(o *observation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.maxEpoch = max(l.maxEpoch, o.epoch)
+	l.candidate.NoteEpoch(o.epoch)
 	l.transitions = o.record.LeaderTransitions
 	o.reportedExpiry = o.expiry
 	if o.sameWrite(l.reported) {
@@ -156,15 +156,14 @@ func (l *Lock) observeVacancy(ctx context.Context) (*observation, error) {
 	last := uint64(0)
 	if l.cfg.hasEpochs() {
 		var err error
-		if last, err = l.cfg.Manager.LastToken(ctx, l.keys.Epoch); err != nil {
+		if last, err = l.cfg.Manager.LastToken(ctx, l.candidate.Keys.Epoch); err != nil {
 			return nil, l.wrap("reading", err)
 		}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.maxEpoch = max(l.maxEpoch, last)
-	if l.maxEpoch > 0 {
-		l.transitions = int(l.maxEpoch - 1)
+	if last = l.candidate.NoteEpoch(last); last > 0 {
+		l.transitions = int(last - 1)
 	}
 	if l.transitions < 0 {
 		return nil, apierrors.NewNotFound(resource, l.cfg.Name)

@@ -19,14 +19,14 @@ import (
 // Lock is one candidate: it implements client-go's resourcelock.Interface with a lease in Redis. It belongs to one
 // LeaderElector or manager. It is safe for concurrent use.
 type Lock struct {
-	cfg  Config
-	keys record.Keys
-	log  logr.Logger
+	cfg       Config
+	candidate *record.Candidate
+	log       logr.Logger
 
 	mu          sync.Mutex                         // never held across the network
 	term        *term                              // the current one, or a lost one in which the elector has not stopped leading yet
 	contexts    map[*context.CancelCauseFunc]error // with the cause that each survives, if any
-	maxEpoch    uint64                             // of all observed terms
+	electorTTL  time.Duration                      // of the last attempt to acquire
 	transitions int                                // the last observed LeaderTransitions; -1 before the first term
 	reported    *observation                       // returned by the last Get
 	reportedTo  <-chan struct{}                    // Done of the context of that Get: an elector uses one context until it leads

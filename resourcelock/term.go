@@ -46,7 +46,7 @@ func (l *Lock) beginTerm(t *term) {
 	defer l.mu.Unlock()
 	t.renewedAt = time.Now()
 	l.term = t
-	l.maxEpoch = max(l.maxEpoch, t.lock.FencingToken())
+	l.candidate.NoteEpoch(t.lock.FencingToken())
 	l.transitions = t.record.LeaderTransitions
 }
 

@@ -3,7 +3,6 @@ package resourcelock
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"time"
 
@@ -61,49 +60,23 @@ func (l *Lock) acquire(ctx context.Context, ler rl.LeaderElectionRecord) error {
 	if err != nil {
 		return l.wrap("acquiring", err)
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, callTimeout(ttl), errCallTimeout)
+	l.mu.Lock()
+	l.electorTTL = ttl
+	l.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, 2*callTimeout(ttl)) // for FenceFloor, and for Redis
 	defer cancel()
 	ler.LeaseDurationSeconds = int(math.Ceil(ttl.Seconds()))
 	ler.AcquireTime = metav1.Now() // client-go's is from before its call to Get, which may have waited
 	t := &term{record: ler, ttl: ttl}
-	t.lock = l.cfg.Manager.NewLock(l.keys.Lease, l.lockOptions(t)...)
+	t.lock = l.candidate.NewLock(ttl, record.Encode(ler, l.cfg.Advertise),
+		record.Timeout{After: callTimeout(ttl), Name: "a third of the lease duration"},
+		redlock.WithRenewDeadline(l.cfg.Manager.Validity(ttl)))
 	if err := t.lock.TryLock(ctx); err != nil {
 		return l.wrap("acquiring", err)
 	}
 	l.beginTerm(t)
 	l.info("Acquired the lease", "epoch", t.lock.FencingToken())
 	return nil
-}
-
-func (l *Lock) lockOptions(t *term) []redlock.LockOption {
-	opts := []redlock.LockOption{
-		redlock.WithExpiry(t.ttl),
-		redlock.WithAttempts(1),
-		redlock.WithRenewDeadline(l.cfg.Manager.Validity(t.ttl)),
-		redlock.WithMetadata(record.Encode(t.record, l.cfg.Advertise)),
-	}
-	if l.cfg.hasEpochs() {
-		opts = append(opts, redlock.WithQuorumFencing(l.keys.Epoch), redlock.WithFenceFloor(l.fenceFloor))
-	}
-	return opts
-}
-
-// fenceFloor returns what the epoch of the next term must exceed.
-func (l *Lock) fenceFloor(ctx context.Context) (uint64, error) {
-	var floor uint64
-	if l.cfg.FenceFloor != nil {
-		var err error
-		if floor, err = l.cfg.FenceFloor(ctx); err != nil {
-			if cause := context.Cause(ctx); errors.Is(cause, errCallTimeout) {
-				// err is not wrapped: a DeadlineExceeded would say that the caller has given up.
-				err = fmt.Errorf("Config.FenceFloor: %w: %v", cause, err)
-			}
-			return 0, err
-		}
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return max(floor, l.maxEpoch), nil
 }
 
 // renew renews the lease of t. The answer also says whether somebody has asked this leader to step down.
@@ -127,9 +100,6 @@ func (l *Lock) renew(ctx context.Context, t *term, ler rl.LeaderElectionRecord) 
 	}
 	return nil
 }
-
-// errCallTimeout is the cause with which an acquisition ends at its callTimeout.
-var errCallTimeout = errors.New("no result within a third of the lease duration")
 
 // callTimeout bounds an acquisition or a renewal: client-go sets no timeout while it acquires.
 func callTimeout(ttl time.Duration) time.Duration { return ttl / 3 }

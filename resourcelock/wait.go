@@ -1,6 +1,7 @@
 package resourcelock
 
 import (
+	"cmp"
 	"context"
 	"time"
 )
@@ -9,6 +10,9 @@ const (
 	// maxUnread is the longest time for which a waiting follower reads only the TTL and not the record: a lease that was
 	// deleted and acquired by somebody else can have the same TTL.
 	maxUnread = 5 * time.Minute
+
+	// defaultLeaseDuration is that of controller-runtime and of Kubernetes' components.
+	defaultLeaseDuration = 15 * time.Second
 
 	// pollsPerTTL is how often a follower reads the lease per TTL where releases cannot be received: about as often as
 	// client-go with its defaults.
@@ -32,7 +36,7 @@ func (l *Lock) longPollSince(ctx context.Context) *observation {
 //
 // While the holder renews its lease, this costs Redis one command per TTL.
 func (l *Lock) waitForChange(ctx context.Context, known *observation) (*observation, error) {
-	w := l.cfg.Manager.Watch(l.keys.Lease)
+	w := l.cfg.Manager.Watch(l.candidate.Keys.Lease)
 	defer w.Close()
 	for {
 		o, err := l.observe(ctx) // after Watch, so that no release is missed
@@ -47,11 +51,19 @@ func (l *Lock) waitForChange(ctx context.Context, known *observation) (*observat
 		known = o
 		w.Poll = max(o.ttl/pollsPerTTL, w.Poll)
 		for unchanged := true; unchanged; unchanged = l.refreshExpiry(ctx, o) {
-			if err := w.Wait(ctx, time.Until(o.expiry)); err != nil && ctx.Err() == nil {
+			if err := w.Wait(ctx, min(time.Until(o.expiry), l.longestWait())); err != nil && ctx.Err() == nil {
 				return nil, l.wrap("waiting for", err)
 			}
 		}
 	}
+}
+
+// longestWait returns the time after which a follower reads the lease again at the latest: a key with a long TTL, or with none,
+// may be deleted without a release. client-go tells its LeaseDuration only when it tries to acquire.
+func (l *Lock) longestWait() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return cmp.Or(l.cfg.LeaseDuration, l.electorTTL, defaultLeaseDuration)
 }
 
 // refreshExpiry reads the remaining TTL after the expiry of o. It reports true, and sets the new expiry, if the TTL shows that the
@@ -61,7 +73,7 @@ func (l *Lock) refreshExpiry(ctx context.Context, o *observation) bool {
 		return false // the record has to be read
 	}
 	before := time.Now()
-	left, err := l.cfg.Manager.TTL(ctx, l.keys.Lease)
+	left, err := l.cfg.Manager.TTL(ctx, l.candidate.Keys.Lease)
 	if err != nil || left <= 0 || left >= o.ttl-time.Since(o.minExpiry)-ttlPrecision {
 		return false
 	}

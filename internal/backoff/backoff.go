@@ -28,3 +28,14 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 		return false
 	}
 }
+
+// Collisions counts the attempts in a row in which contenders split the nodes, so that nobody won.
+type Collisions int
+
+// Next counts a collision, and returns the time until the next attempt, limit at most. It doubles each time. Attempts that
+// took long, because they waited for a silent node, need more room.
+func (c *Collisions) Next(took, limit time.Duration) time.Duration {
+	first := min(max(5*time.Millisecond, took/5), time.Minute)
+	*c++
+	return UpTo(min(limit, first<<min(*c-1, 10)))
+}

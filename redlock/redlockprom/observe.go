@@ -23,12 +23,6 @@ const (
 	gone       = "gone"       // a majority did not have the lease any more
 )
 
-// The values of the label "reason" of a loss, which may also be gone. They are those of an election.
-const (
-	expired     = "expired"     // its validity ended, and nothing was renewing it
-	unreachable = "unreachable" // too few nodes confirmed a renewal
-)
-
 // Observe is a redlock.Observer's.
 func (m *Metrics) Observe(e redlock.Event) {
 	m.dropped.Add(float64(e.Dropped))
@@ -52,7 +46,7 @@ func (m *Metrics) Observe(e redlock.Event) {
 		m.misses.WithLabelValues(name...).Inc()
 	case redlock.EventLost:
 		m.held.WithLabelValues(name...).Dec()
-		m.losses.WithLabelValues(with(lossReason(e.Err))...).Inc()
+		m.losses.WithLabelValues(with(string(redlock.ReasonForLoss(e.Err)))...).Inc()
 		m.tenures.WithLabelValues(name...).Observe(e.Held.Seconds())
 	case redlock.EventReleased:
 		m.held.WithLabelValues(name...).Dec()
@@ -93,8 +87,8 @@ func (m *Metrics) begin(name []string) {
 	for _, result := range []string{released, incomplete, gone, failed} {
 		m.releases.WithLabelValues(append(name, result)...)
 	}
-	for _, reason := range []string{expired, unreachable, gone} {
-		m.losses.WithLabelValues(append(name, reason)...)
+	for _, reason := range []redlock.LossReason{redlock.LossExpired, redlock.LossUnreachable, redlock.LossGone} {
+		m.losses.WithLabelValues(append(name, string(reason))...)
 	}
 }
 
@@ -125,18 +119,5 @@ func releaseResult(err error) string {
 		return failed
 	default:
 		return incomplete
-	}
-}
-
-// lossReason returns the reason of a loss that err tells.
-func lossReason(err error) string {
-	var q *redlock.QuorumError
-	switch {
-	case !errors.As(err, &q):
-		return expired
-	case q.Gone():
-		return gone
-	default:
-		return unreachable
 	}
 }

@@ -94,7 +94,7 @@ var refusals = []string{
 
 // isRefusal reports whether err is one of the refusals.
 func isRefusal(err error) bool {
-	return slices.ContainsFunc(refusals, func(code string) bool { return hasCode(err, code) })
+	return isForbiddenInScript(err) || slices.ContainsFunc(refusals, func(code string) bool { return hasCode(err, code) })
 }
 
 // IsReply reports whether err is a reply of the server or a proxy, and not an error of the connection.
@@ -119,7 +119,14 @@ func IsPermanent(err error) bool {
 
 // IsForbidden reports whether the user may not send the command, or the server does not have it.
 func IsForbidden(err error) bool {
-	return hasCode(err, "NOPERM") || hasCode(err, "ERR unknown command")
+	return hasCode(err, "NOPERM") || hasCode(err, "ERR unknown command") || isForbiddenInScript(err)
+}
+
+// forbiddenInScript has what Redis 6, 7.0, later versions and Valkey say when a script calls such a command. It has no code.
+var forbiddenInScript = []string{"The user executing the script", "ACL failure in script", "command called from"}
+
+func isForbiddenInScript(err error) bool {
+	return IsReply(err) && slices.ContainsFunc(forbiddenInScript, func(s string) bool { return strings.Contains(err.Error(), s) })
 }
 
 // IsUnauthenticated reports whether the server refused the client's password, perhaps only while it is being changed.
@@ -134,7 +141,7 @@ func WithAdvice(err error) error {
 	case hasCode(err, "MOVED"):
 		advice = "it is a node of a Redis Cluster: use redis.NewClusterClient, or a server that is not part of one"
 	case IsForbidden(err):
-		advice = "leases need SET, GET, DEL, PEXPIRE, PTTL, EVAL and EVALSHA: allow them to this user"
+		advice = "leases need SET, GET, DEL, PEXPIRE, PTTL, EVAL and EVALSHA, and INCR for fencing tokens: allow them to this user"
 	case hasCode(err, "CROSSSLOT"):
 		advice = "give the keys of a lock one hash tag, such as {orders}:lock and {orders}:fence"
 	case IsUnauthenticated(err):
