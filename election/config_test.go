@@ -93,8 +93,8 @@ func TestZeroConfigSelectsTheDefaults(t *testing.T) {
 	if other, _ := New(validConfig(t)); !strings.Contains(c.Identity, "_") || other.cfg.Identity == c.Identity {
 		t.Errorf("the identity is %q, and another's %q", c.Identity, other.cfg.Identity)
 	}
-	if e.keys.Lease != "{/name}:lease" || e.Name() != "leaderElection-name" {
-		t.Errorf("the key is %q, the name of the health check %q", e.keys.Lease, e.Name())
+	if e.candidate.Keys.Lease != "{/name}:lease" || e.Name() != "leaderElection-name" {
+		t.Errorf("the key is %q, the name of the health check %q", e.candidate.Keys.Lease, e.Name())
 	}
 	if e.NeedLeaderElection() || e.IsLeader() || e.Epoch() != 0 || e.Check(nil) != nil {
 		t.Error("a candidate that does not run is not at rest")

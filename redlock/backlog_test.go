@@ -31,6 +31,11 @@ func TestErrorSaysThatACommandWasNotSent(t *testing.T) {
 	})
 }
 
+// pausing is a context that pauses the goroutine which waits for it.
+type pausing struct{ context.Context }
+
+func (pausing) Done() <-chan struct{} { time.Sleep(time.Second); return nil }
+
 func TestErrorSaysThatALeaseWasGrantedTooLate(t *testing.T) {
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{Expiry: 100 * time.Millisecond, OperationTimeout: 5 * time.Second, Attempts: 1})
@@ -40,7 +45,8 @@ func TestErrorSaysThatALeaseWasGrantedTooLate(t *testing.T) {
 			t.Errorf("the error is: %v", err)
 		}
 		time.Sleep(time.Second)
-		if err := p.NewLock("k").TryLock(context.Background()); !strings.Contains(err.Error(), "too late") { // sent inline
+		p.links[0].Delay(bubble.Both, time.Millisecond)
+		if err := p.NewLock("k").TryLock(pausing{context.Background()}); !strings.Contains(err.Error(), "too late") {
 			t.Errorf("the error is: %v", err)
 		}
 		time.Sleep(10 * time.Second)

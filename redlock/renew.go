@@ -86,7 +86,7 @@ func (t *term) decide(now boottime.Instant) (then func()) {
 	switch a.votes.Verdict() {
 	case quorum.Granted:
 		if a.trustedTTL() >= a.ttl {
-			return t.renewed(a)
+			return t.renewed(a, now)
 		}
 		t.confirmShorter(a, now)
 		if a.votes.Pending() == 0 {
@@ -109,7 +109,7 @@ func (t *term) confirmShorter(a *renewAttempt, now boottime.Instant) {
 	if a.votes.Refused > 0 { // by a node that had the lease for longer, perhaps
 		t.capValidity(a.from, valid)
 	}
-	t.extendValidity(a.from, valid)
+	t.extendValidity(now, a.from, valid)
 	t.renewal.dueAt = earlier(t.renewal.dueAt, now.Mono().Add(valid/3))
 }
 
@@ -153,9 +153,9 @@ func (t *term) handleTimeout(now boottime.Instant) (then func()) {
 }
 
 // renewed ends a renewal that succeeded, and heals the nodes that do not have the lease. The caller holds Lock.mu.
-func (t *term) renewed(a *renewAttempt) (then func()) {
+func (t *term) renewed(a *renewAttempt, now boottime.Instant) (then func()) {
 	l := t.l
-	if !t.extendValidity(a.from, l.m.Validity(a.ttl)) {
+	if !t.extendValidity(now, a.from, l.m.Validity(a.ttl)) {
 		return t.expire()
 	}
 	t.scheduleRenewal(a.from, a.ttl)

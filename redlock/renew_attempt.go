@@ -3,6 +3,7 @@ package redlock
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
@@ -153,12 +154,7 @@ func (a *renewAttempt) trustedTTL() time.Duration {
 
 // removeAnswered removes an attempt that every node has answered from the list. The caller holds Lock.mu.
 func (t *term) removeAnswered(a *renewAttempt) {
-	for i, u := range t.unanswered {
-		if u == a {
-			t.unanswered = append(t.unanswered[:i], t.unanswered[i+1:]...)
-			return
-		}
-	}
+	t.unanswered = slices.DeleteFunc(t.unanswered, func(u *renewAttempt) bool { return u == a })
 }
 
 // removeExpired removes the attempts that can no longer be executed from the list. The caller holds Lock.mu.

@@ -73,7 +73,7 @@ func TestLeaseIsNotHeldAfterItsValidity(t *testing.T) {
 		extend := func(from boottime.Instant, valid time.Duration) bool {
 			l.mu.Lock()
 			defer l.mu.Unlock()
-			return tm.extendValidity(from, valid)
+			return tm.extendValidity(boottime.Now(), from, valid)
 		}
 		from := boottime.Now()
 		time.Sleep(500 * time.Millisecond)
@@ -82,7 +82,7 @@ func TestLeaseIsNotHeldAfterItsValidity(t *testing.T) {
 		}
 		l.mu.Lock()
 		tm.until = boottime.Now() // over, and nobody has looked yet
-		revived := tm.extendValidity(boottime.Now(), time.Minute)
+		revived := tm.extendValidity(boottime.Now(), boottime.Now(), time.Minute)
 		l.mu.Unlock()
 		if revived {
 			t.Error("a lease that was over is held again")

@@ -121,8 +121,7 @@ func (t *term) capValidity(now boottime.Instant, left time.Duration) time.Durati
 
 // extendValidity counts a successful renewal: it sets a new start of a held term, and a new end if that is later. capValidity
 // shortens. It reports false if the old or the new validity is over. The caller holds l.mu.
-func (t *term) extendValidity(from boottime.Instant, valid time.Duration) bool {
-	now := boottime.Now()
+func (t *term) extendValidity(now, from boottime.Instant, valid time.Duration) bool {
 	until := from.Add(valid)
 	if t.state != held || !t.until.After(now) || !until.After(now) {
 		return false

@@ -27,6 +27,9 @@ const (
 	headStart     = 2 * time.Millisecond
 	maxRaceJitter = 16 * time.Millisecond
 
+	// recountEvery is after how many releases a waiter that has not raced counts the waiters again.
+	recountEvery = 8
+
 	// quorumNoticeTimeout is how long a waiter that got the notice of a release from one node waits for the majority.
 	quorumNoticeTimeout = 10 * time.Millisecond
 )
@@ -45,7 +48,7 @@ type Watch struct {
 	heard *notify.Watch
 
 	waiters   atomic.Int32 // subscribers of the channel, at the last count; 0 if unknown
-	counted   bool         // on this subscription, and since the last lost race
+	counted   bool         // on this subscription, and not long ago
 	lostRaces int          // releases in a row after which another waiter was faster
 	woken     wakeReason   // of the last Wait
 }
@@ -83,7 +86,7 @@ func (w *Watch) Close() {
 func (w *Watch) Wait(ctx context.Context, ttl time.Duration) error {
 	if w.woken != noRelease { // another waiter was faster
 		w.lostRaces++
-		w.counted = false
+		w.counted = w.counted && w.woken != firstAfterRelease && w.lostRaces%recountEvery != 0
 	}
 	w.woken = noRelease
 	w.countWaiters()

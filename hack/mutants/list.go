@@ -44,8 +44,8 @@ var mutants = []mutant{
 		"	if t.until.Until() <= 0 {\n		return false\n	}\n	t.state = held\n",
 		"	t.state = held\n"}},
 	{"renewal counted from the answers", "redlock.TestValidityCountsFromTheFirstCommand", "redlock/renew.go", []string{
-		"	if !t.extendValidity(a.from, l.m.Validity(a.ttl)) {",
-		"	if !t.extendValidity(boottime.Now(), l.m.Validity(a.ttl)) {"}},
+		"	if !t.extendValidity(now, a.from, l.m.Validity(a.ttl)) {",
+		"	if !t.extendValidity(now, now, l.m.Validity(a.ttl)) {"}},
 	{"renewal bounded by the new deadline", "redlock.TestRenewalInFlightIsBoundedByTheOldValidity", "redlock/renew.go", []string{
 		"	left := t.capValidity(now, l.m.Validity(r.ttl))\n",
 		"	left := l.m.Validity(r.ttl)\n	t.until = now.Add(left)\n"}},

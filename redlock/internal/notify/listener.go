@@ -3,6 +3,7 @@ package notify
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -47,9 +48,9 @@ type Listener struct {
 	nodeRecovered  chan struct{} // holds a token when the node answers commands again
 
 	mu          sync.Mutex
-	watches     map[string]map[*Watch]struct{} // by channel
-	channels    map[string]*subscription       // on this connection
-	unconfirmed [][]string                     // channels of the SUBSCRIBE commands that are not fully answered, in order
+	watches     map[string][]*Watch      // by channel
+	channels    map[string]*subscription // on this connection
+	unconfirmed [][]string               // channels of the SUBSCRIBE commands that are not fully answered, in order
 	running     bool
 }
 
@@ -68,7 +69,7 @@ func NewListener(ctx context.Context, client transport.Client, index int, timeou
 		watchesChanged: make(chan struct{}, 1),
 		checkRequested: make(chan struct{}, 1),
 		nodeRecovered:  make(chan struct{}, 1),
-		watches:        make(map[string]map[*Watch]struct{}),
+		watches:        make(map[string][]*Watch),
 		channels:       make(map[string]*subscription),
 	}
 }
@@ -83,10 +84,7 @@ func (ls *Listener) Add(w *Watch) {
 	}
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	if ls.watches[w.channel] == nil {
-		ls.watches[w.channel] = make(map[*Watch]struct{})
-	}
-	ls.watches[w.channel][w] = struct{}{}
+	ls.watches[w.channel] = append(ls.watches[w.channel], w)
 	if c := ls.channels[w.channel]; c != nil && c.confirmed {
 		w.onSubscribed(ls.index)
 	}
@@ -100,7 +98,7 @@ func (ls *Listener) Add(w *Watch) {
 func (ls *Listener) Remove(w *Watch) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	delete(ls.watches[w.channel], w)
+	ls.watches[w.channel] = slices.DeleteFunc(ls.watches[w.channel], func(other *Watch) bool { return other == w })
 	if len(ls.watches[w.channel]) == 0 {
 		delete(ls.watches, w.channel)
 	}

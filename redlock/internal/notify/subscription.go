@@ -82,7 +82,7 @@ func (ls *Listener) onDisconnected() {
 	clear(ls.channels)
 	ls.unconfirmed = nil
 	for _, ws := range ls.watches {
-		for w := range ws {
+		for _, w := range ws {
 			w.onDisconnected(ls.index)
 		}
 	}
@@ -94,7 +94,7 @@ func (ls *Listener) handle(r received) (refused bool) {
 	defer ls.mu.Unlock()
 	switch msg := r.message.(type) {
 	case *redis.Message:
-		for w := range ls.watches[msg.Channel] {
+		for _, w := range ls.watches[msg.Channel] {
 			if msg.Payload == wire.MetadataNotice {
 				w.onReplaced(ls.index)
 			} else {
@@ -142,7 +142,7 @@ func (ls *Listener) confirm(name string) {
 		return
 	}
 	c.confirmed = true
-	for w := range ls.watches[name] {
+	for _, w := range ls.watches[name] {
 		w.onSubscribed(ls.index)
 	}
 }
