@@ -13,9 +13,13 @@ export GOWORK := off
 export REDISTEST_REQUIRED := 1
 # By default the race detector delays the exit of each process by a second.
 export GORACE ?= atexit_sleep_ms=0
+# miniredis makes a new interpreter for each call of a script.
+test test-long test-servers sim mutants: export GOGC ?= 400
 
 TAGS := long,envtest,kind,chaos,servers
-RACE := -race -vet=off -shuffle=on -timeout 9m -p 2
+# Many tests wait, so more packages run than there are cores. The Lua interpreter of miniredis shares nothing between goroutines,
+# and with the race detector it would take most of the time.
+RACE := -race -gcflags=github.com/yuin/gopher-lua/...=-race=false -vet=off -shuffle=on -timeout 9m -p 4
 
 TESTFLAGS ?=
 SEEDS     ?= 1000

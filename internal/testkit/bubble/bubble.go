@@ -10,7 +10,11 @@ import (
 	"github.com/alicebob/miniredis/v2"
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
+	lua "github.com/yuin/gopher-lua"
 )
+
+// miniredis allocates these stacks for each call of a script. Their default is 100 KiB.
+func init() { lua.RegistrySize, lua.CallStackSize = 256, 16 }
 
 // Redis starts a server in the current bubble, and returns it with a function that returns clients. All are closed when the test
 // ends.
