@@ -40,6 +40,8 @@ func (e *Elector) campaign(ctx context.Context, w *redlock.Watch) (*term, error)
 		case t != nil:
 			e.noteVacancy() // which nobody has read after a release
 			return t, nil
+		case redlock.DelayOf(err) > 0:
+			wait = min(redlock.DelayOf(err), e.cfg.RetryPeriod)
 		case err == nil && held:
 			collisions = 0
 		case err == nil:
@@ -74,6 +76,9 @@ func (e *Elector) waitUntilEligible(ctx context.Context, w *redlock.Watch, t *te
 		e.observe(working, w)
 	}
 	<-t.returned.Done()
+	if redlock.ReasonForLoss(t.lock.Err()) == redlock.LossGone {
+		_ = t.lock.Unlock(ctx) // ends the lock delay
+	}
 
 	if errors.Is(context.Cause(t.ctx), ErrSteppedDown) {
 		pause, cancel := context.WithTimeout(ctx, e.cfg.RetryPeriod)
@@ -109,7 +114,7 @@ func nextVacantWait(last, limit time.Duration) time.Duration {
 
 // readHolder reads who holds the lease, and notes it. ttl is the time after which the lease has to be read again.
 func (e *Elector) readHolder(ctx context.Context) (held bool, ttl time.Duration, err error) {
-	h, held, err := e.cfg.Manager.Holder(ctx, e.candidate.Keys.Lease)
+	h, held, err := e.candidate.Holder(ctx, e.cfg.LeaseDuration)
 	if err != nil {
 		return false, 0, err
 	}
@@ -148,7 +153,9 @@ func (e *Elector) tryAcquire(ctx context.Context) (*term, error) {
 	}
 	if q := (*redlock.QuorumError)(nil); errors.As(err, &q) && q.Contended() {
 		e.uncertainSince = time.Time{}
-		return nil, nil
+		if redlock.DelayOf(err) == 0 {
+			return nil, nil
+		}
 	}
 	return nil, err
 }
@@ -189,10 +196,13 @@ func (e *Elector) noteResult(ctx context.Context, err error) {
 	if ctx.Err() != nil {
 		return
 	}
-	switch {
+	delayed := redlock.DelayOf(err) > 0
+	switch wasDelayed := e.delayed.Swap(delayed); {
+	case delayed && !wasDelayed:
+		e.logger.Info("Waiting until the last leader must have stopped", "reason", err.Error())
 	case err == nil && e.failure != nil:
 		e.logger.Info("Election continues")
-	case err != nil && e.failure == nil:
+	case err != nil && !delayed && (e.failure == nil || wasDelayed):
 		e.logger.Error(err, "Election is interrupted; retrying every RetryPeriod")
 	case err != nil:
 		e.logger.V(1).Info("Election is still interrupted", "reason", err.Error())

@@ -36,13 +36,14 @@ var (
 // immediately, from memory.
 type Elector struct {
 	cfg       Config
-	candidate record.Candidate
+	candidate *record.Candidate
 	lease     string // namespace/name
 	logger    logr.Logger
 	notifier  leaderNotifier
 	metrics   *metrics // nil without Config.Registerer
 
 	running atomic.Bool
+	delayed atomic.Bool
 	term    atomic.Pointer[term] // the latest of this candidate, which may have ended
 	failure error                // of the last attempt; used by Run only
 
@@ -70,12 +71,12 @@ func New(cfg Config) (*Elector, error) {
 		return nil, err
 	}
 	e := &Elector{
-		cfg:       cfg,
-		candidate: record.Candidate{Manager: cfg.Manager, Keys: keys, HasEpochs: cfg.hasEpochs(), FenceFloor: cfg.FenceFloor},
-		lease:     cfg.Namespace + "/" + cfg.Name,
-		notifier:  leaderNotifier{onLeader: cfg.OnLeader, onNewLeader: cfg.Callbacks.OnNewLeader},
-		logger:    cfg.Logger.WithValues("lease", klog.KRef(cfg.Namespace, cfg.Name), "identity", cfg.Identity),
+		cfg:      cfg,
+		lease:    cfg.Namespace + "/" + cfg.Name,
+		notifier: leaderNotifier{onLeader: cfg.OnLeader, onNewLeader: cfg.Callbacks.OnNewLeader},
+		logger:   cfg.Logger.WithValues("lease", klog.KRef(cfg.Namespace, cfg.Name), "identity", cfg.Identity),
 	}
+	e.candidate = record.NewCandidate(cfg.Manager, keys, cfg.hasEpochs(), cfg.FenceFloor, e.logger)
 	if cfg.Registerer != nil {
 		e.metrics = newMetrics(e)
 	}
@@ -152,6 +153,10 @@ func (e *Elector) ValidUntil() time.Time {
 	}
 	return time.Time{}
 }
+
+// Delayed reports whether this candidate waits because Redis may have lost a lease whose leader still works: see
+// redlock.WithLockDelay.
+func (e *Elector) Delayed() bool { return e.delayed.Load() }
 
 // currentTerm returns the term in which this candidate leads, or nil.
 func (e *Elector) currentTerm() *term {

@@ -21,7 +21,7 @@ type Leader struct {
 	// Since is when the term began, by the leader's clock, in whole seconds.
 	Since time.Time
 
-	// Transitions is the number of terms before this one. Without epochs it is the leader's own count.
+	// Transitions is the number of terms before this one. Without epochs, or with those of a Volatile Manager, it is the leader's own count.
 	Transitions int
 }
 
@@ -58,7 +58,6 @@ func (e *Elector) noteLeader(l Leader) {
 	e.mu.Lock()
 	before := e.observed.leader
 	e.observed.leader, e.observed.vacant = l, false
-	e.candidate.NoteEpoch(l.Epoch)
 	e.notifier.notify(l)
 	e.mu.Unlock()
 	if l.sameTerm(before) {

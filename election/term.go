@@ -10,6 +10,7 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
+	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -47,10 +48,7 @@ func newTerm(ctx context.Context, lock *redlock.Lock, r rl.LeaderElectionRecord,
 		Epoch:       t.epoch,
 		Advertised:  advertised,
 		Since:       r.AcquireTime.Time,
-		Transitions: r.LeaderTransitions,
-	}
-	if t.epoch > 0 {
-		t.leader.Transitions = int(t.epoch - 1)
+		Transitions: record.Transitions(t.epoch, r.LeaderTransitions),
 	}
 	t.ctx, t.cancel = context.WithCancelCause(WithEpoch(context.WithoutCancel(ctx), t.epoch))
 	t.returned, t.markReturned = context.WithCancel(context.Background())

@@ -89,6 +89,9 @@ func (l *Lock) acquireOnce(ctx context.Context, askTTL bool, last error) error {
 	if err != nil {
 		return err
 	}
+	if l.m.cfg.Volatile {
+		floor = max(floor, uint64(max(time.Now().UnixMicro(), 0)))
+	}
 	m, valid := l.m, l.m.Validity(l.opts.expiry)
 	t := &term{l: l, lease: newLease(l, len(m.peers)), from: boottime.Now()} // before the first send
 	a := l.sendAcquisition(ctx, t, floor, askTTL)
@@ -104,6 +107,7 @@ func (l *Lock) acquireOnce(ctx context.Context, askTTL bool, last error) error {
 		return interruptedError(l.key, err, last)
 	}
 	if v.Verdict() == quorum.Granted && l.hold(t, valid) {
+		l.opts.witness.noteToken(t.fence)
 		if log := m.cfg.Logger.V(1); log.Enabled() {
 			log.Info("Lease acquired", "key", l.key, "fencingToken", t.fence, "validity", valid)
 		}
@@ -112,12 +116,14 @@ func (l *Lock) acquireOnce(ctx context.Context, askTTL bool, last error) error {
 	if !a.votes.mayBeHeld() {
 		t.lease.suppressNotice()
 	}
-	return l.rollBack(ctx, t.lease, v)
+	failure := l.rollBack(ctx, t.lease, v)
+	a.addDelay(failure)
+	return failure
 }
 
 // rollBack undoes a lease that a majority did not grant, or not in time, and returns why. It waits for
 // the release on nodes that have answered and may have the key, because the result may correct their first answer.
-func (l *Lock) rollBack(ctx context.Context, ls *lease, v *votes) error {
+func (l *Lock) rollBack(ctx context.Context, ls *lease, v *votes) *QuorumError {
 	late := v.Verdict() == quorum.Granted
 	checkType := l.opts.bare() && (!l.m.leaseKeys.has(l.key) || v.HeldFor() == MaxTTL)
 	if checkType {
@@ -180,7 +186,7 @@ func (k *leaseKeys) add(key string) {
 // fenceFloor returns the number that the next fencing token must exceed: that of WithFenceFloor, or the latest token of
 // this Lock if it is higher.
 func (l *Lock) fenceFloor(ctx context.Context) (uint64, error) {
-	last := l.FencingToken()
+	last := l.opts.witness.noteToken(l.FencingToken())
 	if l.opts.fenceFloor == nil {
 		return last, nil
 	}
@@ -219,7 +225,7 @@ func isFinal(err error) bool {
 // refuses does not tell whether the lease there is that of the holder or of a contender.
 func (l *Lock) collided(ctx context.Context, err error) bool {
 	var q *QuorumError
-	if l.m.Mode() == ModeSingle || !errors.As(err, &q) || !q.Contended() && (!q.Split() || q.hasSilentNode()) {
+	if l.m.Mode() == ModeSingle || !errors.As(err, &q) || q.delay > 0 || !q.Contended() && (!q.Split() || q.hasSilentNode()) {
 		return false
 	}
 	_, held, _ := l.m.Holder(ctx, l.key)

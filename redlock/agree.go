@@ -39,6 +39,7 @@ func (l *Lock) agree(ctx context.Context, a *acquisition) (*votes, error) {
 		}
 		c := ph.command(ctx, ans.node, ph)
 		c.SendBefore = time.Now().Add(ph.timeout) // the node may have granted late
+		c.Replicated = true
 		l.prepareAgree(c, t)
 		m.peers[ans.node].Submit(c)
 	}
@@ -51,6 +52,9 @@ func (l *Lock) agree(ctx context.Context, a *acquisition) (*votes, error) {
 	}
 	v := &ph.votes
 	err := ph.collect(ctx, t.from.Add(m.Validity(l.opts.expiry)).Until(), func(a answer) bool {
+		if a.value == int64(1) {
+			a.err = ph.commands[a.node].Unconfirmed()
+		}
 		return v.Count(a.node, a.value == int64(1), a.err) != quorum.Undecided
 	})
 	v.Close(ph.unanswered)

@@ -43,6 +43,22 @@ type Config struct {
 	// Default: off. Nodes that keep what they acknowledge (appendfsync always) do not need it.
 	RestartGuard bool
 
+	// Volatile says that this Redis may forget everything while no process remembers: it has no persistence, only snapshots or
+	// replicas, or an allkeys-* eviction policy.
+	//
+	// A Redis without a record of a lease then counts as one that has lost it, so the first term of each election, and the first
+	// lease WithLockDelay, waits for one TTL. And every fencing token exceeds the microseconds since 1970 on this machine, so
+	// that tokens grow without any memory. The clocks of all contenders must differ by less than half a TTL. Tokens need 64
+	// bits, stay below 2^53, and stay large if Volatile is turned off again. Default: off.
+	Volatile bool
+
+	// ReplicaAcks is how many replicas must confirm an acquisition or a renewal, within half the OperationTimeout. With too few
+	// the result is inconclusive. If they and the primary are a majority of the servers, a primary that is cut off renews
+	// nothing: set 1 for one or two replicas. With a single replica nobody holds a lease while it is away.
+	//
+	// It needs WAIT, and the client of a server, of Sentinel or of a Cluster. Default: 0.
+	ReplicaAcks int
+
 	// Observer receives the events of leases: when they are acquired, refused, renewed, lost and released, and how
 	// long that took. Default: none.
 	Observer Observer
@@ -79,6 +95,9 @@ func (c Config) withDefaults() Config {
 func (c Config) validate() error {
 	if c.Attempts < 0 {
 		return invalid("Config.Attempts", c.Attempts, "it must not be negative")
+	}
+	if c.ReplicaAcks < 0 {
+		return invalid("Config.ReplicaAcks", c.ReplicaAcks, "it must not be negative")
 	}
 	if c.RetryDelay < 0 {
 		return invalid("Config.RetryDelay", c.RetryDelay, "it must not be negative")

@@ -57,6 +57,8 @@ type QuorumError struct {
 	nodes   int           // of all
 	refused int           // nodes where somebody else, or nobody, held the key
 	heldFor time.Duration // by another client, as far as the nodes have answered
+	delay   time.Duration // the rest of a lock delay
+	delayed string        // its reason
 	late    bool          // a majority granted the lease after its validity had ended
 	cause   error
 }
@@ -100,6 +102,8 @@ func (e *QuorumError) Error() string {
 	}
 	fmt.Fprintf(&b, ": %d succeeded, %d required", e.Succeeded, e.Required)
 	switch {
+	case e.delay > 0:
+		fmt.Fprintf(&b, ", delayed for up to %v because its last holder may still work: %s", e.delay, e.delayed)
 	case e.late:
 		b.WriteString(", but too late: the TTL is too short for this network")
 	case e.refused > 0 && e.Operation == "acquire":

@@ -61,6 +61,7 @@ func (l *Lock) sendAcquisition(ctx context.Context, t *term, floor uint64, askTT
 // prepare makes c the command that asks for the lease.
 func (a *acquisition) prepare(c *transport.Command) {
 	l, ls, ttl := a.l, a.t.lease, a.l.expiryArg
+	c.Replicated = true
 	if l.opts.bare() {
 		c.SetNX(l.keyArg, ls.tokenArg, ttl)
 		if a.askTTL {
@@ -76,14 +77,23 @@ func (a *acquisition) prepare(c *transport.Command) {
 	if l.byAgreement() {
 		script, args = wire.Propose, append(args, strconv.FormatUint(a.floor+1, 10))
 	}
+	if w := l.opts.witness; w != nil {
+		w.prepare(c, script, l.opts.expiry, args...)
+		return
+	}
 	c.CallScript(script, keys, args...)
 }
 
 // OnReply takes the answer of one node, which may come late.
 func (a *acquisition) OnReply(c *transport.Command, v any, err error) {
-	g, err := parseGrant(c, v, err, a.m.cfg.RetryDelay)
+	report := reportOf(v)
+	g, err := parseGrant(c, report.Result, err, a.m.cfg.RetryDelay)
+	g.delayed = report.Why
 	p := a.m.peers[c.Node]
 	a.t.lease.createAnswered(c.Node, c, err == nil && !g.ok && p.SendsOnce(), err)
+	if err == nil && (g.ok || report.Unconfirmed) {
+		err = c.Unconfirmed()
+	}
 	if err != nil || !g.ok || !a.m.cfg.RestartGuard {
 		a.recordGrant(c.Node, g, err)
 		return
@@ -127,9 +137,10 @@ func (a *acquisition) collect(ctx context.Context, within time.Duration) (*votes
 
 // grant is the answer of a node that was asked for a lease.
 type grant struct {
-	ok    bool
-	fence uint64        // if ok: the fencing token, or with WithQuorumFencing the number that it must exceed
-	ttl   time.Duration // if not ok: of the lease that the node has
+	ok      bool
+	fence   uint64        // if ok: the fencing token, or with WithQuorumFencing the number that it must exceed
+	ttl     time.Duration // if not ok: of the lease that the node has, or of its lock delay
+	delayed string        // the reason for that delay
 }
 
 func parseGrant(c *transport.Command, v any, err error, unknownTTL time.Duration) (grant, error) {

@@ -33,13 +33,17 @@ const MaxTTL = wire.Forever
 // Holder returns who holds the lease at key. It reports held only if a majority of the nodes has the same acquisition. If too
 // few nodes answer, it returns a *QuorumError that is ErrInconclusive.
 func (m *Manager) Holder(ctx context.Context, key string) (h Holder, held bool, err error) {
+	return m.holder(ctx, key, prepareRead(key))
+}
+
+func (m *Manager) holder(ctx context.Context, key string, prepare func(*peer, *transport.Command)) (h Holder, held bool, err error) {
 	if key == "" {
 		return Holder{}, false, invalid("key", `""`, "a lease needs a name")
 	}
 	if err := m.checkReady(ctx); err != nil {
 		return Holder{}, false, failed("read", key, err)
 	}
-	s, err := m.read(ctx, key)
+	s, err := m.read(ctx, key, prepare)
 	if err != nil {
 		return Holder{}, false, err
 	}
@@ -48,10 +52,14 @@ func (m *Manager) Holder(ctx context.Context, key string) (h Holder, held bool, 
 }
 
 // read reads the lease at key from every node, until a majority has the same acquisition, or no majority can.
-func (m *Manager) read(ctx context.Context, key string) (*readingTally, error) {
+func (m *Manager) read(ctx context.Context, key string, prepare func(*peer, *transport.Command)) (*readingTally, error) {
 	s := &readingTally{votes: newVotes(len(m.peers)), readings: make(map[string][]reading)}
-	ph := m.broadcast(ctx, prepareRead(key))
+	ph := m.broadcast(ctx, prepare)
 	err := ph.collect(ctx, m.cfg.OperationTimeout, func(a answer) bool {
+		report := reportOf(a.value)
+		if a.value = report.Result; report.Unconfirmed { // the caller must come again soon, to begin the delay
+			a.err = ph.commands[a.node].Unconfirmed()
+		}
 		r, err := parseReading(a)
 		return s.count(a.node, r, err) != quorum.Undecided
 	})

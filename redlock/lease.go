@@ -15,6 +15,9 @@ type lease struct {
 	key   string
 	token string
 
+	witness *Witness      // nil without a lock delay
+	ttl     time.Duration // of the Lock
+
 	keyArg, channelArg, tokenArg any // the key, the release channel and the token, as arguments of commands
 
 	mu               sync.Mutex
@@ -48,7 +51,7 @@ const (
 
 func newLease(lock *Lock, n int) *lease {
 	l := &lease{key: lock.key, keyArg: lock.keyArg, channelArg: lock.channelArg, token: wire.NewToken()}
-	l.tokenArg = l.token
+	l.tokenArg, l.witness, l.ttl = l.token, lock.opts.witness, lock.opts.expiry
 	l.nodes = l.single[:]
 	if n != 1 {
 		l.nodes = make([]leaseOnNode, n)

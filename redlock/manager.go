@@ -9,6 +9,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 	"github.com/ndyakov/go-redlock/redlock/internal/schedule"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
@@ -100,6 +101,12 @@ func newManager(cfg Config, nodes []Node) (*Manager, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
 		return nil, err
+	}
+	for i, n := range nodes {
+		if cfg.ReplicaAcks > 0 && !transport.CanWait(n) {
+			return nil, invalid(fmt.Sprintf("nodes[%d]", i), fmt.Sprintf("a %T", n),
+				"Config.ReplicaAcks needs a *redis.Client or a *redis.ClusterClient")
+		}
 	}
 	m := &Manager{cfg: cfg, idle: make(chan struct{})}
 	m.ctx, m.cancel = context.WithCancel(context.Background())

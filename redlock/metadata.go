@@ -53,8 +53,11 @@ func (l *Lock) SetMetadata(ctx context.Context, metadata string) error {
 		return nil
 	case quorum.Refused:
 		why := v.error(opSetMetadata, l.key, ErrLockLost)
-		if l.endTerm(t, lost, why) {
-			l.m.undo(l.m.ctx, t.lease)
+		l.mu.Lock()
+		ended, release := t.end(lost, why), t.afterLoss(why)
+		l.mu.Unlock()
+		if ended {
+			release()
 			l.logLoss("Lease lost: it was gone when its metadata was set", "reason", why.Error())
 		}
 		return why

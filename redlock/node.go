@@ -46,7 +46,7 @@ func newPeer(m *Manager, index int, client Node) *peer {
 	p := &peer{client: client, index: index}
 	p.listener = notify.NewListener(m.ctx, client, index, m.cfg.OperationTimeout, m.spawn)
 	p.Node = transport.New(client, transport.Options{
-		Timeout: m.cfg.OperationTimeout, Closing: m.ctx, Spawn: m.spawn, ErrClosed: ErrClosed,
+		Timeout: m.cfg.OperationTimeout, ReplicaAcks: m.cfg.ReplicaAcks, Closing: m.ctx, Spawn: m.spawn, ErrClosed: ErrClosed,
 		OnNoAnswer: p.listener.RequestCheck, OnRecovery: p.listener.OnRecovery,
 	})
 	p.settler.node, p.settler.index = p.Node, index

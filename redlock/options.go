@@ -22,6 +22,7 @@ type lockOptions struct {
 	counterKey    string
 	fenceFloor    func(context.Context) (uint64, error)
 	metadata      string
+	witness       *Witness
 	onRenewal     func(time.Duration)
 
 	autoRenew, deadline, fenced, agreed bool // given
@@ -90,7 +91,7 @@ func WithMetadata(s string) LockOption {
 }
 
 // bare reports whether the value of the key is the token alone.
-func (o *lockOptions) bare() bool { return o.counterKey == "" && o.metadata == "" }
+func (o *lockOptions) bare() bool { return o.counterKey == "" && o.metadata == "" && o.witness == nil }
 
 func (m *Manager) checkOptions(key string, o *lockOptions) error {
 	if key == "" {
@@ -118,6 +119,10 @@ func (m *Manager) checkOptions(key string, o *lockOptions) error {
 	if len(o.metadata) > MaxMetadata {
 		return invalid("WithMetadata", fmt.Sprintf("%d bytes", len(o.metadata)), fmt.Sprintf(
 			"at most %d bytes are stored with a lease", MaxMetadata))
+	}
+	if w := o.witness; w != nil && (w.m != m || w.key != key || w.counterKey != o.counterKey) {
+		return invalid("WithLockDelay", fmt.Sprintf("the Witness of %q and %q", w.key, w.counterKey),
+			"it needs the same Manager, key and counter as the Lock")
 	}
 	return m.checkFencing(key, o)
 }

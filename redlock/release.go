@@ -12,7 +12,7 @@ import (
 
 // Unlock releases the lease on every node. It deletes the key only where the token is its own, so it never touches the
 // lease of another holder. From the start of Unlock the lease is not held, whatever the outcome. Unlock takes the
-// OperationTimeout at most, or twice as long if it needs a new connection. It is not stopped by the end of ctx.
+// OperationTimeout at most, or twice as long if it needs a new connection or ends a lock delay. It is not stopped by the end of ctx.
 //
 // Unlock waits until a majority has confirmed the release. The other nodes have twice the time that the majority took, and
 // 5ms at least, unless they are known to be down. It returns nil if every node confirmed. Otherwise the error is
@@ -68,6 +68,7 @@ func (l *Lock) release(ctx context.Context, t *term, s state) error {
 	})
 	v.FailUnanswered(func(int) error { return errUnanswered })
 	t.lease.withdrawCreates() // not earlier: a SET that succeeds meanwhile proves that nobody else has the lease
+	l.endDelays(ctx, t, undone)
 
 	switch {
 	case s == held && closed != nil && v.Granted < l.m.Quorum():

@@ -29,7 +29,7 @@ func (m *Manager) RequestRelease(ctx context.Context, key string) error {
 	if err := m.checkReady(ctx); err != nil {
 		return failed(opRequestRelease, key, err)
 	}
-	s, err := m.read(ctx, key)
+	s, err := m.read(ctx, key, prepareRead(key))
 	if err != nil {
 		return err
 	}

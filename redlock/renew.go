@@ -204,8 +204,9 @@ func (l *Lock) loseByRenewal(t *term, r *renewal) (then func()) {
 	}
 	why := r.votes.error("extend", l.key, ErrLockLost)
 	t.end(lost, why)
+	release := t.afterLoss(why)
 	return func() {
-		l.m.undo(l.m.ctx, t.lease)
+		release()
 		if r.automatic {
 			l.logLoss("Lease lost: it could not be renewed", "reason", why.Error())
 		}

@@ -50,7 +50,7 @@ func (t *term) newAttempt(now boottime.Instant, ttl time.Duration) *renewAttempt
 		c := &a.commands[i]
 		c.Node, c.Urgent, c.Handler = i, true, a
 		c.Ctx, c.SendBefore = context.Background(), t.until.Mono()
-		c.CallScript(wire.Renew, []any{t.l.keyArg}, t.lease.tokenArg, ms)
+		t.lease.prepareRenewal(c, ttl, ms)
 		a.nodes[i].trusted, a.nodes[i].creates = t.trustedTTL(i, ttl), t.lease.createsAnswered(i)
 	}
 	return a
@@ -66,6 +66,9 @@ func (a *renewAttempt) OnReply(c *transport.Command, v any, err error) {
 		v = int64(1)
 	}
 	l, yes := a.t.l, v == int64(1)
+	if yes && c.Unconfirmed() != nil {
+		yes, err = false, c.Unconfirmed()
+	}
 	if yes && l.m.cfg.RestartGuard && !a.t.lease.hasPassedGuard(c.Node) {
 		l.m.peers[c.Node].guard(c.Ctx, l, func(err error) { // it got the lease after a restart
 			if err == nil {

@@ -157,7 +157,7 @@ func (s *settler) release(l *lease, answers chan<- bool) {
 	c := &transport.Command{Ctx: s.node.Closing, Node: i, SendBefore: time.Now().Add(s.node.Timeout)}
 	l.prepareRelease(c)
 	c.Handler = transport.HandlerFunc(func(_ *transport.Command, v any, err error) {
-		answered, deleted := err == nil || transport.IsReply(err), v == int64(1)
+		answered, deleted := err == nil || transport.IsReply(err), reportOf(v).Result == int64(1)
 		if answered {
 			s.update(l, l.releaseAnswered(i, create, deleted && (create != createPending || s.node.SendsOnce()), err))
 		}

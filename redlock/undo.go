@@ -13,12 +13,12 @@ import (
 // undo releases l on every node where it may have the key. The value of an answer is true if the key was there, and the
 // error is errReplyLost if that is unknown. A node that does not answer, or where a command of l may still arrive, is
 // left to its settler. The end of ctx does not stop the release.
-func (m *Manager) undo(ctx context.Context, l *lease) *phase {
+func (m *Manager) undo(ctx context.Context, l *lease) *undoPhase {
 	l.withdrawCreates()
 	return m.release(ctx, l, l.mayExist)
 }
 
-func (m *Manager) release(ctx context.Context, l *lease, where func(node int) bool) *phase {
+func (m *Manager) release(ctx context.Context, l *lease, where func(node int) bool) *undoPhase {
 	u := &undoPhase{l: l, unfinished: len(m.peers)}
 	u.init(m, m.cfg.OperationTimeout)
 	u.nodes = u.single[:]
@@ -43,7 +43,7 @@ func (m *Manager) release(ctx context.Context, l *lease, where func(node int) bo
 	if u.unfinished > 0 {
 		m.schedule.Set(&u.timeoutEntry, u.start.Add(u.timeout), 0)
 	}
-	return &u.phase
+	return u
 }
 
 // undoPhase is the phase that releases a lease.
@@ -63,6 +63,7 @@ type releaseOnNode struct {
 	create createState // when the latest release was sent
 	stage  releaseStage
 	result releaseResult
+	nonce  string // of the lock delay that the first release has found
 }
 
 type releaseStage uint8
@@ -99,6 +100,10 @@ func (u *undoPhase) prepare(ctx context.Context, i int) *transport.Command {
 func (u *undoPhase) resend(ctx context.Context, i int) { u.m.peers[i].Submit(u.prepare(ctx, i)) }
 
 func (l *lease) prepareRelease(c *transport.Command) {
+	if l.witness != nil {
+		l.witness.prepare(c, wire.Release, l.ttl, l.tokenArg, l.noticeChannel())
+		return
+	}
 	c.CallScript(wire.Release, []any{l.keyArg}, l.tokenArg, l.noticeChannel())
 }
 
@@ -106,7 +111,11 @@ func (u *undoPhase) OnReply(c *transport.Command, v any, err error) {
 	i, p := c.Node, u.m.peers[c.Node]
 	u.mu.Lock()
 	r := &u.nodes[i]
-	deleted := v == int64(1)
+	report := reportOf(v)
+	deleted := report.Result == int64(1)
+	if c == &u.commands[i] { // before a repeated one the next term may have begun
+		r.nonce = report.Nonce
+	}
 	settled := u.l.releaseAnswered(i, r.create, deleted && (r.create != createPending || p.SendsOnce()), err)
 	again := err != nil && !transport.NotExecuted(err) && r.result == keyNotFound
 	overtook := !settled && err == nil && r.stage == releaseSent

@@ -70,9 +70,9 @@ func New(cfg Config) (*Lock, error) {
 		}
 	}
 	l := &Lock{cfg: cfg, transitions: -1}
-	l.candidate = &record.Candidate{Manager: cfg.Manager, Keys: keys, HasEpochs: cfg.hasEpochs(), FenceFloor: cfg.FenceFloor}
 	l.contexts = make(map[*context.CancelCauseFunc]error)
 	l.log = cfg.Logger.WithValues("lease", l.Describe(), "identity", cfg.Identity)
+	l.candidate = record.NewCandidate(cfg.Manager, keys, cfg.hasEpochs(), cfg.FenceFloor, l.log)
 	return l, nil
 }
 

@@ -85,7 +85,7 @@ func (l *Lock) observe(ctx context.Context) (*observation, error) {
 		defer cancel()
 	}
 	before := time.Now()
-	h, held, err := l.cfg.Manager.Holder(ctx, l.candidate.Keys.Lease)
+	h, held, err := l.readHolder(ctx)
 	if err != nil {
 		return nil, l.wrap("reading", err)
 	}
@@ -97,6 +97,21 @@ func (l *Lock) observe(ctx context.Context) (*observation, error) {
 	o.setExpiry(before, h.TTL)
 	l.noteHolder(o)
 	return o, nil
+}
+
+// readHolder reads the lease. A lock delay needs a TTL, and client-go tells its own only when it tries to acquire. Until then that
+// of the holder counts.
+func (l *Lock) readHolder(ctx context.Context) (redlock.Holder, bool, error) {
+	l.mu.Lock()
+	ttl := max(l.cfg.LeaseDuration, l.electorTTL, l.holderTTL)
+	l.mu.Unlock()
+	if ttl == 0 {
+		h, held, err := l.cfg.Manager.Holder(ctx, l.candidate.Keys.Lease)
+		if ttl = time.Duration(record.Decode(h, 0).LeaseDurationSeconds) * time.Second; !held || l.cfg.checkTTL(ttl) != nil {
+			return h, held, err
+		}
+	}
+	return l.candidate.Holder(ctx, ttl)
 }
 
 // newObservation returns the observation of a holder. t is the current term of this candidate, or nil. The lease is ours if t
@@ -127,8 +142,10 @@ func (o *observation) setExpiry(before time.Time, ttl time.Duration) {
 func (l *Lock) noteHolder(o *observation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.candidate.NoteEpoch(o.epoch)
 	l.transitions = o.record.LeaderTransitions
+	if l.cfg.checkTTL(o.ttl) == nil {
+		l.holderTTL = o.ttl
+	}
 	o.reportedExpiry = o.expiry
 	if o.sameWrite(l.reported) {
 		o.reportedExpiry = l.reported.reportedExpiry
@@ -162,8 +179,8 @@ func (l *Lock) observeVacancy(ctx context.Context) (*observation, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if last = l.candidate.NoteEpoch(last); last > 0 {
-		l.transitions = int(last - 1)
+	if last > 0 {
+		l.transitions = record.Transitions(last, max(l.transitions, 0))
 	}
 	if l.transitions < 0 {
 		return nil, apierrors.NewNotFound(resource, l.cfg.Name)

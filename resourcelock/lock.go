@@ -27,9 +27,11 @@ type Lock struct {
 	term        *term                              // the current one, or a lost one in which the elector has not stopped leading yet
 	contexts    map[*context.CancelCauseFunc]error // with the cause that each survives, if any
 	electorTTL  time.Duration                      // of the last attempt to acquire
+	holderTTL   time.Duration                      // of the last observed term
 	transitions int                                // the last observed LeaderTransitions; -1 before the first term
 	reported    *observation                       // returned by the last Get
 	reportedTo  <-chan struct{}                    // Done of the context of that Get: an elector uses one context until it leads
+	endsWork    bool                               // Context, BaseContext or Start is in use
 	pausedUntil time.Time                          // this candidate does not acquire the lease before
 }
 
@@ -92,7 +94,9 @@ func (l *Lock) RecordEvent(s string) {
 	case becameLeader:
 		l.noteLeading()
 	case stoppedLeading:
-		l.endTerm(l.currentTerm(), redlock.ErrLockLost)
+		t := l.currentTerm()
+		l.endTerm(t, redlock.ErrLockLost)
+		l.endDelay(t)
 	}
 	if l.cfg.EventRecorder == nil {
 		return

@@ -46,7 +46,6 @@ func (l *Lock) beginTerm(t *term) {
 	defer l.mu.Unlock()
 	t.renewedAt = time.Now()
 	l.term = t
-	l.candidate.NoteEpoch(t.lock.FencingToken())
 	l.transitions = t.record.LeaderTransitions
 }
 
@@ -113,6 +112,17 @@ func (l *Lock) endTerm(t *term, cause error) {
 	if t.led {
 		t.unwatch()
 		l.cancelContextsLocked(cause)
+	}
+}
+
+// endDelay lets others lead if the lease of t, which may be nil, has vanished. Without our contexts the work has not been told to
+// stop yet: client-go does that later.
+func (l *Lock) endDelay(t *term) {
+	l.mu.Lock()
+	endsWork := l.endsWork
+	l.mu.Unlock()
+	if t != nil && endsWork && redlock.ReasonForLoss(t.lock.Err()) == redlock.LossGone {
+		_ = t.lock.Unlock(context.Background())
 	}
 }
 

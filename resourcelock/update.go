@@ -49,7 +49,7 @@ func (l *Lock) Update(ctx context.Context, ler rl.LeaderElectionRecord) error {
 // isContended reports whether an acquisition failed because somebody else holds the lease.
 func isContended(err error) bool {
 	var q *redlock.QuorumError
-	return errors.As(err, &q) && q.Contended()
+	return errors.As(err, &q) && q.Contended() && redlock.DelayOf(err) == 0
 }
 
 func (l *Lock) acquire(ctx context.Context, ler rl.LeaderElectionRecord) error {
@@ -63,15 +63,19 @@ func (l *Lock) acquire(ctx context.Context, ler rl.LeaderElectionRecord) error {
 	l.mu.Lock()
 	l.electorTTL = ttl
 	l.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, 2*callTimeout(ttl)) // for FenceFloor, and for Redis
-	defer cancel()
 	ler.LeaseDurationSeconds = int(math.Ceil(ttl.Seconds()))
 	ler.AcquireTime = metav1.Now() // client-go's is from before its call to Get, which may have waited
 	t := &term{record: ler, ttl: ttl}
 	t.lock = l.candidate.NewLock(ttl, record.Encode(ler, l.cfg.Advertise),
 		record.Timeout{After: callTimeout(ttl), Name: "a third of the lease duration"},
 		redlock.WithRenewDeadline(l.cfg.Manager.Validity(ttl)))
-	if err := t.lock.TryLock(ctx); err != nil {
+	bounded, cancel := context.WithTimeout(ctx, 2*callTimeout(ttl)) // for FenceFloor, and for Redis
+	defer cancel()
+	if err = t.lock.TryLock(bounded); l.cfg.FastHandover && redlock.DelayOf(err) > 0 {
+		l.info("Waiting until the last leader must have stopped", "reason", err.Error())
+		err = t.lock.TryLockAfterDelay(ctx)
+	}
+	if err != nil {
 		return l.wrap("acquiring", err)
 	}
 	l.beginTerm(t)

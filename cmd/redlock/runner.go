@@ -23,6 +23,7 @@ import (
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/connect"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/watchdog"
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/internal/boottime"
 	"github.com/ndyakov/go-redlock/internal/record"
 )
@@ -106,6 +107,12 @@ func run(ctx context.Context, g *globals, o runOptions, name string, args []stri
 	if r.noWait {
 		patience := max(2*config.RetryPeriod, 4*r.redis.Timeout)
 		defer time.AfterFunc(patience, func() {
+			for r.elector.Delayed() && candidacy.Err() == nil { // otherwise no machine would run the job after a restart of Redis
+				backoff.Sleep(candidacy, patience)
+			}
+			if candidacy.Err() != nil {
+				return
+			}
 			r.giveUp(fmt.Errorf("%s has no leader, but Redis has not granted the lease within %v, and --no-wait was given", r.lease, patience), exitUnreachable)
 		}).Stop()
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/go-logr/logr"
 	"github.com/robfig/cron/v3"
 
 	"github.com/ndyakov/go-redlock/redlock"
@@ -67,19 +68,21 @@ func New(cfg Config) (*Leases, error) {
 }
 
 // Job returns a cron.Job that runs fn, for Cron.AddJob. Of all jobs with the same name, in all processes, one runs at a time. A run is
-// skipped if another process holds the lease, or if Redis cannot be reached.
+// skipped if another process holds the lease, or if Redis cannot be reached. If Redis may have lost the lease, as after a restart,
+// the run waits for up to Expiry: see redlock.WithLockDelay.
 //
 // The context of fn ends when the lease is lost or ctx ends. After the end of ctx no more runs begin. fence is the fencing token of the
 // run: send it with every write of fn. Later runs have higher tokens. An error of fn is logged.
 //
 // To run an existing cron.Job, call its Run from fn.
 func (l *Leases) Job(ctx context.Context, name string, fn func(ctx context.Context, fence uint64) error) cron.Job {
-	return cron.FuncJob(func() { l.run(ctx, name, fn) })
+	witness := l.cfg.Manager.NewWitness(l.key(name, "lease"), l.key(name, "fence"), logr.Logger{})
+	return cron.FuncJob(func() { l.run(ctx, name, witness, fn) })
 }
 
-func (l *Leases) run(ctx context.Context, name string, fn func(ctx context.Context, fence uint64) error) {
-	lock := l.cfg.Manager.NewLock(l.key(name, "lease"), l.options(name)...)
-	if err := lock.TryLock(ctx); err != nil {
+func (l *Leases) run(ctx context.Context, name string, witness *redlock.Witness, fn func(ctx context.Context, fence uint64) error) {
+	lock := l.cfg.Manager.NewLock(l.key(name, "lease"), append(l.options(name), redlock.WithLockDelay(witness))...)
+	if err := lock.TryLockAfterDelay(ctx); err != nil {
 		l.logSkipped(ctx, name, err)
 		return
 	}

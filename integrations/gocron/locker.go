@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/go-co-op/gocron/v2"
+	"github.com/go-logr/logr"
 
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -45,8 +46,9 @@ const minExpiry = 10 * time.Millisecond
 type Locker struct {
 	cfg LockerConfig
 
-	mu   sync.Mutex
-	held map[string]*redlock.Lock // by job
+	mu        sync.Mutex
+	held      map[string]*redlock.Lock    // by job
+	witnesses map[string]*redlock.Witness // by job
 }
 
 // NewLocker returns a Locker. An error names the field of cfg.
@@ -66,14 +68,15 @@ func NewLocker(cfg LockerConfig) (*Locker, error) {
 	if cfg.MinHold == 0 {
 		cfg.MinHold = 500 * time.Millisecond
 	}
-	return &Locker{cfg: cfg, held: make(map[string]*redlock.Lock)}, nil
+	return &Locker{cfg: cfg, held: make(map[string]*redlock.Lock), witnesses: make(map[string]*redlock.Witness)}, nil
 }
 
 // Lock acquires the lease of the job. gocron calls it before each run, and skips the run after an error: redlock.ErrNotAcquired if
 // another scheduler runs the job, or if Redis cannot be reached. Contended of the *redlock.QuorumError distinguishes the two.
+// If Redis may have lost the lease, as after a restart, Lock waits for up to Expiry: see redlock.WithLockDelay.
 func (l *Locker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
 	lock := l.cfg.Manager.NewLock(l.key(job, "lease"), l.options(job)...)
-	if err := lock.TryLock(ctx); err != nil {
+	if err := lock.TryLockAfterDelay(ctx); err != nil {
 		return nil, err
 	}
 	l.mu.Lock()
@@ -86,12 +89,22 @@ func (l *Locker) key(job, what string) string {
 	return fmt.Sprintf("{%s/%s}:%s", l.cfg.Namespace, job, what)
 }
 
+func (l *Locker) witness(job string) *redlock.Witness {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.witnesses[job] == nil {
+		l.witnesses[job] = l.cfg.Manager.NewWitness(l.key(job, "lease"), l.key(job, "fence"), logr.Logger{})
+	}
+	return l.witnesses[job]
+}
+
 func (l *Locker) options(job string) []redlock.LockOption {
 	options := []redlock.LockOption{
 		redlock.WithExpiry(l.cfg.Expiry),
 		redlock.WithAutoRenew(l.cfg.Expiry / 3),
 		redlock.WithAttempts(1), // a second attempt could run the job after another scheduler has
 		redlock.WithQuorumFencing(l.key(job, "fence")),
+		redlock.WithLockDelay(l.witness(job)),
 	}
 	if l.cfg.FenceFloor != nil {
 		options = append(options, redlock.WithFenceFloor(func(ctx context.Context) (uint64, error) { return l.cfg.FenceFloor(ctx, job) }))

@@ -5,6 +5,7 @@ package record
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"os"
 	"strings"
 	"time"
@@ -71,7 +72,7 @@ func Encode(r rl.LeaderElectionRecord, advertised string) string {
 }
 
 // Decode returns the record of the lease that h holds. leaseDuration is the full TTL of the lease, as far as the caller
-// knows it: RenewTime is derived from it and the remaining TTL. With an epoch, LeaderTransitions is the epoch less one.
+// knows it: RenewTime is derived from it and the remaining TTL.
 //
 // The holder of a lease without a record is UnknownHolder.
 func Decode(h redlock.Holder, leaseDuration time.Duration) *rl.LeaderElectionRecord {
@@ -79,19 +80,24 @@ func Decode(h redlock.Holder, leaseDuration time.Duration) *rl.LeaderElectionRec
 	if err := json.Unmarshal([]byte(h.Metadata), &s); err != nil || s.HolderIdentity == "" {
 		s = stored{HolderIdentity: UnknownHolder, LeaseDurationSeconds: int(leaseDuration.Seconds())}
 	}
-	r := &rl.LeaderElectionRecord{
+	return &rl.LeaderElectionRecord{
 		HolderIdentity:       s.HolderIdentity,
 		LeaseDurationSeconds: s.LeaseDurationSeconds,
 		AcquireTime:          s.AcquireTime,
-		LeaderTransitions:    s.LeaderTransitions,
+		LeaderTransitions:    Transitions(h.FencingToken, s.LeaderTransitions),
 		Strategy:             s.Strategy,
 		PreferredHolder:      s.PreferredHolder,
 		RenewTime:            metav1.NewTime(time.Now().Add(h.TTL - leaseDuration)),
 	}
-	if h.FencingToken > 0 {
-		r.LeaderTransitions = int(h.FencingToken - 1)
+}
+
+// Transitions returns the LeaderTransitions of a term: its epoch less one. Without an epoch, or with one that does not fit the 32
+// bits of a Lease, it is what the candidates have counted.
+func Transitions(epoch uint64, counted int) int {
+	if epoch == 0 || epoch > math.MaxInt32 {
+		return counted
 	}
-	return r
+	return int(epoch - 1)
 }
 
 // maxAdvertised is the largest size of what a leader advertises, in bytes.

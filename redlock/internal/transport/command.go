@@ -19,11 +19,16 @@ type Command struct {
 	Urgent     bool      // a renewal or a release: it goes before acquisitions
 	Retryable  bool      // a read: it may be sent again over another connection if this one breaks
 	SendBefore time.Time // it is not sent after this time; zero: no limit
+	Replicated bool      // it waits for Options.ReplicaAcks: see Unconfirmed
+
+	// Again sees each reply before the Handler. If it gives the command a new text and reports true, that is sent instead. May be nil.
+	Again func(value wire.Reply, err error) bool
 
 	cmd         *redis.Cmd
 	ttl         *redis.Cmd   // a PTTL, sent right after cmd for the case that cmd is refused; may be nil
 	script      *wire.Script // the script that cmd calls by its digest; nil for a plain command
 	secret      string       // a token, which no error may contain
+	unconfirmed error
 	sendContext valueContext // the sender's
 
 	mu        sync.Mutex

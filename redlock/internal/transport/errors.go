@@ -125,9 +125,12 @@ func IsForbidden(err error) bool {
 // forbiddenInScript has what Redis 6, 7.0, later versions and Valkey say when a script calls such a command. It has no code.
 var forbiddenInScript = []string{"The user executing the script", "ACL failure in script", "command called from"}
 
-func isForbiddenInScript(err error) bool {
-	return IsReply(err) && slices.ContainsFunc(forbiddenInScript, func(s string) bool { return strings.Contains(err.Error(), s) })
+// ForbidsCommand reports whether the text of an error in a script says so.
+func ForbidsCommand(text string) bool {
+	return slices.ContainsFunc(forbiddenInScript, func(s string) bool { return strings.Contains(text, s) })
 }
+
+func isForbiddenInScript(err error) bool { return IsReply(err) && ForbidsCommand(err.Error()) }
 
 // IsUnauthenticated reports whether the server refused the client's password, perhaps only while it is being changed.
 func IsUnauthenticated(err error) bool { return hasCode(err, "NOAUTH") || hasCode(err, "WRONGPASS") }
@@ -141,7 +144,7 @@ func WithAdvice(err error) error {
 	case hasCode(err, "MOVED"):
 		advice = "it is a node of a Redis Cluster: use redis.NewClusterClient, or a server that is not part of one"
 	case IsForbidden(err):
-		advice = "leases need SET, GET, DEL, PEXPIRE, PTTL, EVAL and EVALSHA, and INCR for fencing tokens: allow them to this user"
+		advice = "leases need SET, GET, DEL, PEXPIRE, PTTL, EVAL and EVALSHA, INCR for fencing tokens, and WAIT for ReplicaAcks: allow them to this user"
 	case hasCode(err, "CROSSSLOT"):
 		advice = "give the keys of a lock one hash tag, such as {orders}:lock and {orders}:fence"
 	case IsUnauthenticated(err):
@@ -179,3 +182,9 @@ func IsUnavailable(err error) bool {
 		"LOADING", "BUSY", "MASTERDOWN", "CLUSTERDOWN", "ERR max number of clients reached",
 	}, func(code string) bool { return hasCode(err, code) })
 }
+
+// IsNoPermission reports whether the user may not send the command, or not with its keys.
+func IsNoPermission(err error) bool { return hasCode(err, "NOPERM") }
+
+// IsSlotMoving reports whether the keys of a command are not all on one primary of a Cluster at the moment.
+func IsSlotMoving(err error) bool { return hasCode(err, "TRYAGAIN") }

@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -31,6 +32,10 @@ func (noRetry) NoRetry() bool { return true }
 func (s *sender) execute(commands []*Command) {
 	ctx := s.contexts.forBatch(commands)
 	s.health.noteSend()
+	if s.ReplicaAcks > 0 && slices.ContainsFunc(commands, func(c *Command) bool { return c.Replicated }) {
+		s.executeAndWait(ctx, commands)
+		return
+	}
 	single, isProcessor := s.client.(Processor)
 	p, isPipeliner := s.client.(pipeliner)
 	if !isProcessor || !isPipeliner || s.clientBatches || len(commands) == 1 && commands[0].ttl == nil {
@@ -39,6 +44,14 @@ func (s *sender) execute(commands []*Command) {
 		}
 		return
 	}
+	pipe := pipelineOf(ctx, p, commands)
+	_, err := pipe.Exec(ctx)
+	for _, c := range commands {
+		s.complete(c, err)
+	}
+}
+
+func pipelineOf(ctx context.Context, p pipeliner, commands []*Command) redis.Pipeliner {
 	pipe := p.Pipeline()
 	for _, c := range commands {
 		_ = pipe.Process(ctx, noRetry{c.cmd})
@@ -46,10 +59,7 @@ func (s *sender) execute(commands []*Command) {
 			_ = pipe.Process(ctx, noRetry{c.ttl})
 		}
 	}
-	_, err := pipe.Exec(ctx)
-	for _, c := range commands {
-		s.complete(c, err)
-	}
+	return pipe
 }
 
 func (s *sender) executeOne(ctx context.Context, node Processor, c *Command) {
@@ -110,8 +120,14 @@ func (s *sender) deliver(c *Command, v any, err error) {
 		}
 		if _, ok := s.client.(clusterClient); ok && hasCode(err, "MOVED") {
 			err = errRedirected
+			s.onNoAnswer()
 		}
 		err = withoutToken(err, c.secret)
+	}
+	if c.Again != nil && c.Again(v, err) {
+		c.markUnsent()
+		s.submit(c)
+		return
 	}
 	c.Handler.OnReply(c, v, err)
 }

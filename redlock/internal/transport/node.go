@@ -28,12 +28,13 @@ type clusterClient interface {
 
 // Options are what a Node needs of its owner. None of the functions may block.
 type Options struct {
-	Timeout    time.Duration     // of a command
-	Closing    context.Context   // ends when idle goroutines have to end
-	Spawn      func(func()) bool // starts a goroutine, or reports false
-	ErrClosed  error             // why Spawn reports false
-	OnNoAnswer func()            // called when a command got no answer
-	OnRecovery func()            // called for the first answer after that
+	Timeout     time.Duration     // of a command
+	ReplicaAcks int               // for Replicated commands; see CanWait
+	Closing     context.Context   // ends when idle goroutines have to end
+	Spawn       func(func()) bool // starts a goroutine, or reports false
+	ErrClosed   error             // why Spawn reports false
+	OnNoAnswer  func()            // called when a command got no answer
+	OnRecovery  func()            // called for the first answer after that
 }
 
 // Node is one logical Redis. It is safe for concurrent use.
@@ -125,7 +126,7 @@ func (n *Node) senderTo(primary *redis.Client) *sender {
 			n.senders = make(map[*redis.Client]*sender)
 		}
 		s = n.newSender()
-		s.capacity = batchesOver(primary)
+		s.capacity, s.primary = batchesOver(primary), primary
 		n.senders[primary] = s
 	}
 	return s

@@ -47,6 +47,7 @@ const (
 // sender sends commands to one node, or to one primary of a Cluster. It is safe for concurrent use.
 type sender struct {
 	*Node
+	primary       *redis.Client // of a Cluster; nil if it is unknown, and for other nodes
 	capacity      int           // batches in flight
 	maxBatch      int           // commands in a batch
 	maxSpacing    time.Duration // between the starts of two batches, while fewer than capacity are in flight

@@ -17,10 +17,10 @@ type Reply = any
 // The digests are constants because a program in strict FIPS mode (GODEBUG=fips140=only) must not compute SHA-1. A test
 // compares them with the texts.
 var (
-	Acquire  = load("572c0361c7f0261473c210ebc17a5512ef34bb44", "counter", "acquire")
-	Propose  = load("c46ee479d3a92110cce10fa078fbb01d2923d69e", "counter", "propose")
+	Acquire  = load("8f61d0d8595f60a65da9917fd91a096fef8e50da", "counter", "acquire")
+	Propose  = load("b65bfa818549598ef0c7fc787b0f59ca2e2a1183", "counter", "propose")
 	Agree    = load("a01e8846eced761cb836261b98eaee1bf5e27f2b", "counter", "agree")
-	Renew    = load("c246143abf9fdc8d1fae36722d662973ffc86dec", "renew")
+	Renew    = load("b97c80c85bfa7a10ea74cab2fd1c179caf8e0e62", "renew")
 	Release  = load("6a642e45cf0000336ad9d8fde0a79062cb73e030", "release")
 	Metadata = load("7e04d6dbee2ed26b12f585b4a24b0ec7e3dcb4e9", "metadata")
 	Request  = load("c67f8e83033f2620d841b2e8aa0fe3ae986d7871", "request")
@@ -29,6 +29,14 @@ var (
 	Announce = load("3e901985748432ee2af1a4afd5999c61257e7597", "announce")
 	Uptime   = load("099cdf9db0352183fad52572e4628c34eed44970", "uptime")
 )
+
+// Delayed has the variants of scripts for a lease with a lock delay. They take Evidence, and return a Report.
+var Delayed = map[*Script]*Script{
+	Acquire: load("ee2b228104751ae82163fe1e99a95ee9b790ebf3", "counter", "delay", "acquire", "delay_acquire"),
+	Propose: load("1ddcb1416762eceb0cb77cead249e43fb0c42128", "counter", "delay", "propose", "delay_acquire"),
+	Release: load("96ee2b43618344656335cd584a8cf09577633215", "counter", "delay", "release", "delay_release"),
+	Read:    load("d5647d9cd064d79964b2cc077602f8acc9668783", "counter", "delay", "read", "delay_read"),
+}
 
 //go:embed scripts
 var files embed.FS

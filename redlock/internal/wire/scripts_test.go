@@ -11,7 +11,8 @@ import (
 var allScripts = map[string]*Script{
 	"acquire": Acquire, "propose": Propose, "agree": Agree, "renew": Renew,
 	"release": Release, "read": Read, "metadata": Metadata, "request": Request, "ttl": ReadTTL, "uptime": Uptime,
-	"announce": Announce,
+	"announce":        Announce,
+	"delayed acquire": Delayed[Acquire], "delayed propose": Delayed[Propose], "delayed release": Delayed[Release], "delayed read": Delayed[Read],
 }
 
 func TestScriptDigestsMatchTheirTexts(t *testing.T) {
@@ -35,7 +36,7 @@ func TestScriptsNameTheirKeysLiterally(t *testing.T) {
 		for _, c := range calls {
 			switch command, key := c[1], c[2]; {
 			case command == "PUBLISH" || command == "INFO": // have no key
-			case key != "KEYS[1]" && key != "KEYS[2]":
+			case !regexp.MustCompile(`^KEYS\[\d\]$`).MatchString(key):
 				t.Errorf("%s.lua calls %s with %s", name, command, key)
 			}
 		}

@@ -72,6 +72,9 @@ func (f *Flags) OpenWithoutPing(log logr.Logger) (*Connection, error) {
 const dialTimeout = 3 * time.Second
 
 func (c *Connection) open(f *Flags, log logr.Logger) error {
+	if f.replicaAcks < 0 {
+		return fmt.Errorf("--replica-acks is %d: it must not be negative", f.replicaAcks)
+	}
 	if f.embedded {
 		if len(f.redis) > 0 {
 			return errors.New("--embedded and --redis exclude each other: one Redis is enough")
@@ -106,7 +109,9 @@ func (c *Connection) connect(f *Flags, log logr.Logger, addresses []address) err
 		c.Nodes = append(c.Nodes, Node{Name: a.String(), Client: client})
 		nodes[i] = client
 	}
-	c.Manager, err = redlock.NewWithConfig(redlock.Config{OperationTimeout: f.timeout, Logger: log}, nodes...)
+	c.Manager, err = redlock.NewWithConfig(redlock.Config{
+		OperationTimeout: f.timeout, Volatile: f.volatile, ReplicaAcks: f.replicaAcks, Logger: log,
+	}, nodes...)
 	if err != nil {
 		return fmt.Errorf("--redis: %w", err)
 	}

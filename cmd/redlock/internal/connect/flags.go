@@ -31,6 +31,8 @@ type Flags struct {
 	ca, cert, key    string
 	serverName       string
 	timeout          time.Duration
+	volatile         bool
+	replicaAcks      int
 }
 
 // AddTo adds f to the flags of a command.
@@ -46,6 +48,8 @@ func (f *Flags) AddTo(flags *pflag.FlagSet) {
 	flags.StringVar(&f.cert, "cert", "", "`file` with the client's certificate")
 	flags.StringVar(&f.key, "key", "", "`file` with the key of the client's certificate")
 	flags.StringVar(&f.serverName, "server-name", "", "`name` in the server's certificate, if it is not the host of the address")
+	flags.BoolVar(&f.volatile, "volatile", false, "Redis may lose its data: the first term on an empty Redis waits for one lease duration, and epochs follow the clock")
+	flags.IntVar(&f.replicaAcks, "replica-acks", 0, "`number` of replicas that must confirm each acquisition and renewal")
 	flags.DurationVar(&f.timeout, "timeout", 500*time.Millisecond, "timeout of one command that is sent to all nodes")
 }
 

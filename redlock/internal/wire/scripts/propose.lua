@@ -15,5 +15,7 @@ if last == ARGV[4] then
   fence = ARGV[5]
   redis.call('SET', KEYS[2], fence)
 end
-redis.call('SET', KEYS[1], ARGV[1] .. ':' .. fence .. ':' .. ARGV[3], 'PX', ARGV[2])
+if not redis.call('SET', KEYS[1], ARGV[1] .. ':' .. fence .. ':' .. ARGV[3], 'NX', 'PX', ARGV[2]) then
+  return redis.call('PTTL', KEYS[1]) -- on a server that does not isolate scripts
+end
 return last

@@ -1,0 +1,137 @@
+package redlock
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"time"
+
+	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
+)
+
+// WithLockDelay keeps a lease that has vanished from being free, as the lock-delay of Chubby and Consul does. If it was deleted or
+// evicted, or Redis has restarted or failed over, its holder may still work. Then nobody acquires the lease until it must have
+// ended, or that holder has called Unlock: so call Unlock also after a loss, when the work has stopped. Meanwhile Lock waits, and
+// TryLock fails: see DelayOf. Elections use this option.
+//
+// All contenders need it, each with one Witness for all its Locks, and Extend must not use a longer TTL than the Lock. It keeps
+// two more keys in Redis, which end in ":term" and ":timer" instead of ":lease", and the first one is never deleted. On a Cluster
+// the key needs a hash tag. See Config.Volatile for a Redis that may lose these keys while no Witness is left.
+func WithLockDelay(w *Witness) LockOption {
+	return func(o *lockOptions) { o.witness = w }
+}
+
+// DelayOf returns the remaining time of the lock delay that has refused an acquisition, and 0 for other errors. The delay may end
+// earlier, with the notice of a release.
+func DelayOf(err error) time.Duration {
+	if q := (*QuorumError)(nil); errors.As(err, &q) {
+		return q.delay
+	}
+	return 0
+}
+
+// TryLockAfterDelay is TryLock, but it waits for the end of a lock delay: for a job that is skipped only if another process runs it.
+func (l *Lock) TryLockAfterDelay(ctx context.Context) error {
+	err := l.TryLock(ctx)
+	if DelayOf(err) == 0 {
+		return err
+	}
+	w := l.m.Watch(l.key)
+	defer w.Close()
+	for end := time.Now().Add(DelayOf(err) + l.opts.expiry); DelayOf(err) > 0 && time.Now().Before(end); err = l.TryLock(ctx) {
+		if stop := w.Wait(ctx, DelayOf(err)); stop != nil {
+			return interruptedError(l.key, stop, err)
+		}
+	}
+	return err
+}
+
+// addDelay completes the error of an acquisition if lock delays, and nodes that failed, leave no majority.
+func (a *acquisition) addDelay(q *QuorumError) {
+	blocked, first := len(q.NodeErrors), grant{}
+	for i, n := range a.votes.Nodes {
+		if !n.Denied || n.Err != nil || a.grants[i].delayed == "" {
+			continue
+		}
+		if blocked++; first.ttl == 0 || a.grants[i].ttl < first.ttl {
+			first = a.grants[i]
+		}
+	}
+	if blocked >= q.Required {
+		q.delay, q.delayed = first.ttl, first.delayed
+	}
+}
+
+// prepareRenewal makes c the renewal of l. With a lock delay it moves the timer along.
+func (l *lease) prepareRenewal(c *transport.Command, ttl time.Duration, ms wire.Arg) {
+	c.Replicated = true
+	if !l.witness.mayRecord(c.Node) {
+		c.CallScript(wire.Renew, []wire.Arg{l.keyArg}, l.tokenArg, ms)
+		return
+	}
+	c.CallScript(wire.Renew, []wire.Arg{l.keyArg, l.witness.keys[3]}, l.tokenArg, ms, wire.Milliseconds(wire.TimerKeep+ttl))
+	c.Again = func(_ wire.Reply, err error) bool {
+		if !transport.IsSlotMoving(err) && !l.witness.noteForbidden(c.Node, err) {
+			return false
+		}
+		c.Again = nil
+		c.CallScript(wire.Renew, []wire.Arg{l.keyArg}, l.tokenArg, ms)
+		return true
+	}
+}
+
+// afterLoss returns the function that releases what is left of a lease that was lost for this reason. With a lock delay a lease
+// that is gone is left to Unlock, which says that the work has stopped. The caller holds Lock.mu.
+func (t *term) afterLoss(why *QuorumError) (release func()) {
+	if t.lease.witness != nil && why.Gone() {
+		return func() {}
+	}
+	t.until = boottime.Instant{} // others may begin at once
+	return func() { t.l.m.undo(t.l.m.ctx, t.lease) }
+}
+
+// endDelays ends the lock delays that the release u of t has found. While t would still be valid, no other term can be, so they
+// wait for t alone. A command that arrives late does no harm: it names one delay by its nonce.
+func (l *Lock) endDelays(ctx context.Context, t *term, u *undoPhase) {
+	if t.lease.witness == nil {
+		return
+	}
+	nonces := u.delaysToEnd()
+	l.mu.Lock()
+	valid := t.until.After(boottime.Now())
+	l.mu.Unlock()
+	if !valid || len(nonces) == 0 {
+		return
+	}
+	ph := new(phase)
+	ph.init(l.m, l.m.cfg.OperationTimeout)
+	ph.outstanding = len(nonces)
+	for node, nonce := range nonces {
+		c := ph.command(ctx, node, ph)
+		c.Urgent = true
+		t.lease.witness.prepare(c, wire.Release, l.opts.expiry, nonce, l.channelArg)
+		l.m.peers[node].Submit(c)
+	}
+	_ = ph.collect(context.Background(), ph.timeout, func(answer) bool { return false }) // a delay also ends by itself
+}
+
+// delaysToEnd returns the nonces of the delays, by node. If only a minority is delayed, the next term may have begun, and a node
+// that did not have this lease may wait for that one.
+func (u *undoPhase) delaysToEnd() map[int]string {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	nonces, others := make(map[int]string), 0
+	for i, n := range u.nodes {
+		if n.nonce != "" {
+			nonces[i] = n.nonce
+		} else {
+			others++
+		}
+	}
+	if others >= u.m.Quorum() {
+		maps.DeleteFunc(nonces, func(i int, _ string) bool { return u.nodes[i].result != keyDeleted })
+	}
+	return nonces
+}

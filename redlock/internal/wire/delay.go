@@ -1,0 +1,86 @@
+package wire
+
+import (
+	"strconv"
+	"strings"
+	"time"
+)
+
+// TimerKeep is how long the timer of a lock delay outlives its term: KEEP in delay.lua.
+const TimerKeep = 30 * 24 * time.Hour
+
+// DelayKeys returns the keys of the record and of the timer for the lease at key.
+func DelayKeys(key string) (record, timer string) {
+	name := strings.TrimSuffix(key, ":lease")
+	return name + ":term", name + ":timer"
+}
+
+// Expectation says whether a server without a record has lost it.
+type Expectation string
+
+const (
+	ExpectNothing Expectation = ""
+	ExpectSeen    Expectation = "seen"   // the caller has seen one there
+	ExpectAlways  Expectation = "always" // the server may have forgotten everything
+)
+
+// AnyRun is the ConfirmedRun of a caller that needs no confirmation by replicas.
+const AnyRun = "*"
+
+// Evidence is what a caller knows of a lease on one node.
+type Evidence struct {
+	TTL          time.Duration // of a delay
+	Seen         uint64        // the highest value of the counter on this node
+	Known        uint64        // the highest fencing token anywhere
+	Expect       Expectation
+	ConfirmedRun string // the run of the server whose writes the replicas have confirmed
+}
+
+// Args returns the last arguments of a script in Delayed, with a new nonce.
+func (e Evidence) Args() []Arg {
+	return []Arg{Milliseconds(e.TTL), NewToken(), e.Seen, max(e.Known, e.Seen), string(e.Expect), e.ConfirmedRun}
+}
+
+// Report is the reply of a script in Delayed.
+type Report struct {
+	Result Reply // of the plain script
+
+	Delay time.Duration // for which nobody can acquire the lease although nobody has it
+	Why   string        // of the Delay, for people
+	Nonce string        // whose release ends the Delay
+
+	Counter     uint64
+	Raised      bool          // the script has raised the counter
+	TTL         time.Duration // of the last term; 0 without a record
+	Run         string        // the replication ID; "" if INFO is refused
+	InfoRefusal string        // the error of INFO
+	Unconfirmed bool          // the delay begins again until a caller names Run as its ConfirmedRun
+}
+
+var reasons = map[string]string{
+	"":              "the lease was deleted or evicted",
+	"delay timer":   "the lease and its timer were deleted or evicted",
+	"delay counter": "Redis has lost data: its counter has gone back",
+	"delay empty":   "Redis has no record of the lease, and may have lost its data",
+	"delay server":  "Redis has restarted or failed over",
+}
+
+// ParseReport reads the reply of a script in Delayed. It reports false for any other.
+func ParseReport(reply Reply) (Report, bool) {
+	fields, _ := reply.([]Reply)
+	if len(fields) != 9 {
+		return Report{}, false
+	}
+	number := func(i int) int64 { n, _ := fields[i].(int64); return n }
+	text := func(i int) string { s, _ := fields[i].(string); return s }
+	r := Report{
+		Result: fields[0], TTL: time.Duration(number(4)) * time.Millisecond, Run: text(5),
+		Unconfirmed: number(6) == 1, Raised: number(7) == 1, InfoRefusal: text(8),
+	}
+	r.Counter, _ = strconv.ParseUint(text(3), 10, 64)
+	if ms := number(1); ms > 0 {
+		timer := Decode(text(2))
+		r.Delay, r.Why, r.Nonce = TTL(ms), reasons[timer.Metadata], timer.Token
+	}
+	return r, true
+}

@@ -1,0 +1,89 @@
+-- The lock delay: a lease that has vanished is not free. docs/guarantees.md has the rules.
+-- A plain script follows this file as the body of plain(), and then one of delay_*.lua, which calls it.
+--   KEYS[1] the lease   KEYS[2] the counter, or KEYS[1] without fencing
+--   KEYS[3] the record of the last term, 'state:counter:ttl:run'; it has no TTL, so volatile-* does not evict it
+--   KEYS[4] the timer: the token of the term, or 'nonce::why' of a delay; either ends when only KEEP is left of its TTL
+-- Without KEYS[3] and KEYS[4] a delay takes the place of the lease. The last six arguments are those of wire.Evidence.
+local KEEP = 2592000000
+local n = #ARGV
+local ttl, nonce, seen, known, expect, confirmed = tonumber(ARGV[n - 5]), ARGV[n - 4], ARGV[n - 3], ARGV[n - 2], ARGV[n - 1], ARGV[n]
+local fenced = KEYS[2] ~= KEYS[1]
+
+local count = fenced and counter() or '0'
+if type(count) == 'table' then return count end
+
+local state, last_count, last_ttl, last_run, timer, run, promoted, refusal
+if KEYS[3] then
+  local record = redis.pcall('GET', KEYS[3])
+  if record then
+    state, last_count, last_ttl, last_run = string.match(tostring(record), '^(%a+):(%d+):(%d+):(%w*)')
+    if not state then return redis.error_reply("WRONGTYPE '" .. KEYS[3] .. "' is not the record of a lease: rename it, or the lease") end
+  end
+  timer = redis.call('GET', KEYS[4])
+  local info = redis.pcall('INFO', 'replication')
+  if type(info) == 'string' then
+    run, promoted = string.match(info, 'master_replid:(%x+)'), string.find(info, 'second_repl_offset:%d')
+  else
+    refusal = info and info.err
+  end
+end
+
+local function store(new_state)
+  state = new_state
+  redis.call('SET', KEYS[3], state .. ':' .. count .. ':' .. last_ttl .. ':' .. (last_run or ''))
+end
+
+local raised = 0
+local function raise(to)
+  if fenced and less(count, to) then
+    redis.call('SET', KEYS[2], to)
+    count, raised = to, 1
+  end
+end
+
+-- Returns the remaining time of the delay, and its value.
+local function delay()
+  local held = redis.pcall('GET', KEYS[1])
+  if type(held) == 'string' and string.find(held, '^%x+::delay %a+$') then return redis.call('PTTL', KEYS[1]), held end
+  if held or not timer then return 0, '' end
+  return redis.call('PTTL', KEYS[4]) - KEEP, timer
+end
+
+local why
+if less(count, seen) then
+  why = 'counter'
+elseif not KEYS[3] then
+  why = fenced and expect == 'always' and not redis.call('GET', KEYS[2]) and 'empty'
+elseif not state then
+  why = (timer or expect ~= '' or confirmed ~= '*' and promoted) and 'empty'
+elseif run and last_run ~= '' and last_run ~= run then
+  why = 'server'
+elseif state == 'open' and not timer then
+  why = 'timer'
+end
+last_run = run or last_run
+
+-- The delay is written before the counter, so that a write that fails destroys no evidence.
+if why and KEYS[3] then
+  timer, last_ttl = nonce .. '::delay ' .. why, math.max(ttl, tonumber(last_ttl or 0))
+  redis.call('SET', KEYS[4], timer, 'PX', KEEP + last_ttl)
+  if confirmed ~= '*' and run and confirmed ~= run then last_run = 'unconfirmed' end -- so the delay begins again
+elseif why then
+  if delay() > 0 or not redis.call('GET', KEYS[1]) then redis.call('SET', KEYS[1], nonce .. '::delay ' .. why, 'PX', ttl) end
+  redis.call('SET', KEYS[2], count)
+end
+raise(last_count or '0')
+if why then
+  raise(known)
+  if KEYS[3] then store('open') end
+end
+
+-- Returns the result of plain() with a wire.Report.
+local function report(result)
+  if type(result) == 'table' and result.err then return result end
+  local left, value = delay()
+  if left > 0 then raise(known) end
+  return {result, left, value, count, tonumber(last_ttl or 0), run or '', last_run == 'unconfirmed' and 1 or 0, raised, refusal or ''}
+end
+
+local function plain()

@@ -1,0 +1,15 @@
+end
+-- A delay refuses an acquisition as a holder does.
+local left = delay()
+if left > 0 then return report(left) end
+local free = not redis.pcall('GET', KEYS[1])
+local result = plain()
+if free and type(result) == 'string' then
+  if fenced then count = counter() end
+  if KEYS[3] then
+    timer, last_ttl = ARGV[1], ARGV[2]
+    redis.call('SET', KEYS[4], timer, 'PX', KEEP + ARGV[2] - 1) -- it must not outlast the lease, which was set earlier
+    store('open')
+  end
+end
+return report(result)
