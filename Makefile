@@ -16,7 +16,7 @@ export GORACE ?= atexit_sleep_ms=0
 # miniredis makes a new interpreter for each call of a script.
 test test-long test-servers sim mutants: export GOGC ?= 400
 
-TAGS := long,envtest,kind,chaos,servers
+TAGS := long,model,envtest,kind,chaos,servers
 # Many tests wait, so more packages run than there are cores. The Lua interpreter of miniredis shares nothing between goroutines,
 # and with the race detector it would take most of the time.
 RACE := -race -gcflags=github.com/yuin/gopher-lua/...=-race=false -vet=off -shuffle=on -timeout 9m -p 4
@@ -103,7 +103,7 @@ sim: ## simulate SEEDS plans of faults in virtual time (SEEDS=1000), or replay o
 
 .PHONY: model
 model: ## visit every state of a small Redlock, with MORE faults than the tests allow (MORE=1)
-	$(GO) test -tags long ./test/model -vet=off -count=1 -timeout $(LONG) -v -more $(MORE) $(TESTFLAGS)
+	$(GO) test -tags long,model ./test/model -vet=off -count=1 -timeout $(LONG) -v -more $(MORE) $(TESTFLAGS)
 
 .PHONY: mutants
 mutants: redis-server ## break the library in one place at a time, and check that the tests find it

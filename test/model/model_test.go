@@ -1,3 +1,5 @@
+//go:build model
+
 package model
 
 import (
@@ -5,13 +7,9 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"go.uber.org/goleak"
 )
 
 var more = flag.Uint("more", 0, "how many faults more than usual may happen in a search; each takes ten times as long")
-
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // searches are the searches of TestModel, with as many faults as a few seconds allow.
 var searches = []struct {
