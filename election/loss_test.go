@@ -115,7 +115,7 @@ func TestEpochGrowsWhenRedisComesBackEmpty(t *testing.T) {
 		a.link.Cut()
 		time.Sleep(time.Second)
 		server.FlushAll()
-		time.Sleep(20 * time.Second)
+		time.Sleep(24 * time.Second) // b reads the lease again after 8s, and then the lock delay begins
 		if !b.IsLeader() || b.Epoch() != 43 {
 			t.Fatalf("b leads: %v, under epoch %d, want 43", b.IsLeader(), b.Epoch())
 		}

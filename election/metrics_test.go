@@ -75,8 +75,10 @@ func TestMetricsShowTheTermsOfACandidate(t *testing.T) {
 			t.Errorf("the linter says %v, %v", problems, err)
 		}
 
+		other.link.Silence() // so that a leads again
 		server.Del(leaseKey)
 		time.Sleep(3 * time.Second)
+		other.link.Mend()
 		check("losses_total", "gone", 1, 1)
 		a.link.Cut()
 		time.Sleep(20 * time.Second)

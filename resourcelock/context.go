@@ -49,7 +49,7 @@ func (l *Lock) newContext(parent context.Context, survives error) (context.Conte
 	ctx, cancel := context.WithCancelCause(parent)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.endsWork = true
+	l.endsWork.Store(true)
 	if t := l.term; t != nil && t.led && !t.held() {
 		cancel(redlock.ErrLockLost)
 		return ctx, func() {}

@@ -65,21 +65,10 @@ func (drainingServer) Start(ctx context.Context) error {
 func TestManagerThatDrainsDuringAnOutageEndsItsWorkBeforeAnotherLeads(t *testing.T) {
 	inBoth(t, func(t *testing.T, s servers) {
 		d := new(diary)
-		replica := func(id string, m *redlock.Manager) (stop func()) {
-			lock := newLock(t, m, "name", id)
-			mgr := newCtrlManager(t, lock, func(o *ctrl.Options) { o.BaseContext = lock.BaseContext })
-			for _, r := range []manager.Runnable{lock, &work{id, d, lock}, drainingServer{}} {
-				if err := mgr.Add(r); err != nil {
-					t.Fatal(err)
-				}
-			}
-			stop, _ = start(t, mgr)
-			return stop
-		}
 		m, n := s.remote(t)
-		stop := replica("a", m)
+		stop := startReplica(t, m, "a", d, drainingServer{})
 		time.Sleep(500 * time.Millisecond)
-		replica("b", s.manager(t))
+		startReplica(t, s.manager(t), "b", d)
 		n.silence()
 		time.Sleep(5 * time.Second)
 		stop()
@@ -105,4 +94,31 @@ func TestWaitingFollowerNoticesThatAKeyWithALongTTLIsDeleted(t *testing.T) {
 			theLeader(t, a)
 		})
 	}
+}
+
+func TestManagerEndsItsWorkBeforeANewcomerGetsALeaseThatVanished(t *testing.T) {
+	inBoth(t, func(t *testing.T, s servers) {
+		d := new(diary)
+		startReplica(t, s.manager(t), "a", d)
+		time.Sleep(500 * time.Millisecond)
+		s.deleteLease()
+		startReplica(t, s.manager(t), "b", d)
+		time.Sleep(retryPeriod)
+		if got, want := d.read(), []string{"a begins under epoch 1", "a ends", "b begins under epoch 2"}; !slices.Equal(got, want) {
+			t.Errorf("happened %q, want %q", got, want)
+		}
+	})
+}
+
+// startReplica starts a manager as the README shows it.
+func startReplica(t *testing.T, m *redlock.Manager, id string, d *diary, more ...manager.Runnable) (stop func()) {
+	lock := newLock(t, m, "name", id)
+	mgr := newCtrlManager(t, lock, func(o *ctrl.Options) { o.BaseContext = lock.BaseContext })
+	for _, r := range append(more, lock, &work{id, d, lock}) {
+		if err := mgr.Add(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	stop, _ = start(t, mgr)
+	return stop
 }

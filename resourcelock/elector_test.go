@@ -107,6 +107,13 @@ func (s servers) deleteLease() {
 	}
 }
 
+// expireLease sets the clocks of the servers forward. Unlike a deleted lease, the lease is free at once.
+func (s servers) expireLease() {
+	for _, m := range s {
+		m.FastForward(leaseDuration)
+	}
+}
+
 func (s servers) hasLease() bool {
 	for _, m := range s {
 		if m.Exists("{ns/name}:lease") {

@@ -98,7 +98,7 @@ func TestGetReportsANewLeaderWithoutWaiting(t *testing.T) {
 	})
 }
 
-// The lease was deleted and acquired by another candidate. That can take the follower some minutes.
+// The lease expired early and was acquired by another candidate. That can take the follower some minutes.
 func TestWaitingFollowerNoticesATakeoverWithoutARelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newServers(t, 1)
@@ -107,7 +107,7 @@ func TestWaitingFollowerNoticesATakeoverWithoutARelease(t *testing.T) {
 		time.Sleep(time.Second)
 		f := newCandidate(t, s.manager(t), "f", fast).run(t)
 		time.Sleep(3 * retryPeriod)
-		s.deleteLease()
+		s.expireLease()
 		newCandidate(t, s.manager(t), "b").run(t)
 		time.Sleep(6 * time.Minute)
 		if got := f.elector.GetLeader(); got != "b" {

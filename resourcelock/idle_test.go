@@ -42,10 +42,10 @@ func TestWaitingFollowerSendsOneCommandPerTTL(t *testing.T) {
 		}
 		renewals++
 	}
-	const perRenewal = 3 // EVALSHA, GET and PEXPIRE
+	const perRenewal = 4 // EVALSHA, GET, and PEXPIRE of the lease and of its timer
 	n := calls(t, s) - before - 1 - perRenewal*renewals
-	// If the lease was renewed in the moment of its PTTL, the follower reads the record: EVALSHA, GET and PTTL.
-	if most := 4 * (int(spell/(ttl-2*renewal)) + 1); n < 1 || n > most { // polling takes 48 or more
+	// If the lease was renewed in the moment of its PTTL, the follower reads the record: a script of seven commands.
+	if most := 9 * (int(spell/(ttl-2*renewal)) + 1); n < 1 || n > most { // polling takes 48 or more
 		t.Errorf("the follower sent %d commands in %v, want 1 to %d", n, spell, most)
 	}
 }

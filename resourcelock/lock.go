@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -23,6 +24,9 @@ type Lock struct {
 	candidate *record.Candidate
 	log       logr.Logger
 
+	endsWork atomic.Bool          // Context, BaseContext or Start is in use
+	stopped  atomic.Pointer[term] // the last one in which the elector stopped leading, until endDelay
+
 	mu          sync.Mutex                         // never held across the network
 	term        *term                              // the current one, or a lost one in which the elector has not stopped leading yet
 	contexts    map[*context.CancelCauseFunc]error // with the cause that each survives, if any
@@ -31,7 +35,6 @@ type Lock struct {
 	transitions int                                // the last observed LeaderTransitions; -1 before the first term
 	reported    *observation                       // returned by the last Get
 	reportedTo  <-chan struct{}                    // Done of the context of that Get: an elector uses one context until it leads
-	endsWork    bool                               // Context, BaseContext or Start is in use
 	pausedUntil time.Time                          // this candidate does not acquire the lease before
 }
 
@@ -96,7 +99,10 @@ func (l *Lock) RecordEvent(s string) {
 	case stoppedLeading:
 		t := l.currentTerm()
 		l.endTerm(t, redlock.ErrLockLost)
-		l.endDelay(t)
+		l.stopped.Store(t)
+		if l.endsWork.Load() { // client-go itself cancels the work only after this
+			l.endDelay()
+		}
 	}
 	if l.cfg.EventRecorder == nil {
 		return

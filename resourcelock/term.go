@@ -115,13 +115,9 @@ func (l *Lock) endTerm(t *term, cause error) {
 	}
 }
 
-// endDelay lets others lead if the lease of t, which may be nil, has vanished. Without our contexts the work has not been told to
-// stop yet: client-go does that later.
-func (l *Lock) endDelay(t *term) {
-	l.mu.Lock()
-	endsWork := l.endsWork
-	l.mu.Unlock()
-	if t != nil && endsWork && redlock.ReasonForLoss(t.lock.Err()) == redlock.LossGone {
+// endDelay lets others lead if the lease of the last term has vanished. The work must have been told to stop.
+func (l *Lock) endDelay() {
+	if t := l.stopped.Swap(nil); t != nil && redlock.ReasonForLoss(t.lock.Err()) == redlock.LossGone {
 		_ = t.lock.Unlock(context.Background())
 	}
 }

@@ -184,7 +184,7 @@ func TestGetDoesNotWaitAfterALoss(t *testing.T) {
 	inBoth(t, func(t *testing.T, s servers) {
 		a := newCandidate(t, s.manager(t), "a", fast).run(t)
 		time.Sleep(time.Second)
-		s.deleteLease()
+		s.expireLease()
 		b := newCandidate(t, s.manager(t), "b").lock
 		if err := b.Create(t.Context(), recordOf(b, time.Hour)); err != nil {
 			t.Fatal(err)
@@ -326,7 +326,7 @@ func TestEndOfATermWithoutEpochsChangesTheRecord(t *testing.T) {
 		if !a.elector.IsLeader() {
 			t.Fatal("a does not lead")
 		}
-		s.deleteLease()
+		s.expireLease()
 		time.Sleep(retryPeriod + time.Second)
 		if a.elector.IsLeader() {
 			t.Error("the lease is gone, and the elector still believes that it leads")

@@ -63,6 +63,7 @@ func (l *Lock) acquire(ctx context.Context, ler rl.LeaderElectionRecord) error {
 	l.mu.Lock()
 	l.electorTTL = ttl
 	l.mu.Unlock()
+	l.endDelay()
 	ler.LeaseDurationSeconds = int(math.Ceil(ttl.Seconds()))
 	ler.AcquireTime = metav1.Now() // client-go's is from before its call to Get, which may have waited
 	t := &term{record: ler, ttl: ttl}

@@ -157,7 +157,7 @@ func TestReleaseIsNotRepeated(t *testing.T) {
 		ops := new(opsLock)
 		baz := newCandidate(t, s.manager(t), "baz", ops.record).run(t)
 		time.Sleep(time.Second)
-		s.deleteLease()
+		s.expireLease()
 		bing(t, s)
 		start := time.Now()
 		baz.stop()

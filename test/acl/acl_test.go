@@ -36,7 +36,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func documented(t *testing.T) []string { return rulesOf(t, 0) }
 
 // verifying returns the additional rules for Verify and RestartGuard.
-func verifying(t *testing.T) []string { return rulesOf(t, 1) }
+func verifying(t *testing.T) []string { return rulesOf(t, 2) }
 
 func rulesOf(t *testing.T, line int) []string {
 	t.Helper()
@@ -45,8 +45,8 @@ func rulesOf(t *testing.T, line int) []string {
 		t.Fatal(err)
 	}
 	lines := regexp.MustCompile(`(?m)^ACL SETUSER `+user+` (.*)$`).FindAllSubmatch(guide, -1)
-	if len(lines) != 3 {
-		t.Fatalf("docs/acl.md shows %d times ACL SETUSER, want 3", len(lines))
+	if len(lines) != 4 {
+		t.Fatalf("docs/acl.md shows %d times ACL SETUSER, want 4", len(lines))
 	}
 	return strings.Fields(string(lines[line][1]))
 }
@@ -120,7 +120,10 @@ func TestDefaultUserIsOff(t *testing.T) {
 func TestDocumentedUser(t *testing.T) {
 	for name, use := range uses {
 		t.Run(name, func(t *testing.T) {
-			s := newServer(t, documented(t))
+			if err := use(t, newServer(t, documented(t))); err != nil {
+				t.Error("without the rights of the lock delay: ", err)
+			}
+			s := newServer(t, append(documented(t), rulesOf(t, 1)...))
 			if err := use(t, s); err != nil {
 				t.Error(err)
 			}

@@ -11,7 +11,7 @@ import (
 
 // The rights for shards are sufficient and necessary.
 func TestUserOfShards(t *testing.T) {
-	rules := rulesOf(t, 2)
+	rules := rulesOf(t, 3)
 	s := newServer(t, append(documented(t), rules...))
 	share(t, s)
 	if refused := s.refused(t); len(refused) > 0 {

@@ -35,6 +35,7 @@ type contest struct {
 	name       string
 	deployment deployment
 	durations
+	config     redlock.Config
 	resource   resource
 	judge      judge
 	mayOverlap time.Duration // how long two may lead at a time: where the servers forget
@@ -44,15 +45,18 @@ type contest struct {
 }
 
 // newContest has two candidates take part, of which the first leads.
-func newContest(t *testing.T, d deployment, fault string, k kind, name string, dur durations) *contest {
+func newContest(t *testing.T, d deployment, fault string, k kind, name string, dur durations, change ...func(*contest)) *contest {
 	t.Helper()
 	c := &contest{t: t, fault: fault, kind: k, name: name, deployment: d, durations: dur}
+	for _, f := range change {
+		f(c)
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	t.Cleanup(func() { cancel(); <-done; c.verify() })
 	go func() { defer close(done); c.judge.watch(ctx, c.all) }()
 	c.join("first")
-	c.awaitTerm(1, time.Now(), backWithin)
+	c.awaitTerm(1, time.Now(), backWithin+dur.lease)
 	c.join("second")
 	return c
 }
@@ -61,8 +65,10 @@ func newContest(t *testing.T, d deployment, fault string, k kind, name string, d
 func (c *contest) join(name string) *candidate {
 	c.t.Helper()
 	cand := &candidate{name: name, contest: c, log: new(logLines)}
+	config := c.config
+	config.Logger = cand.log.logger()
 	var err error
-	cand.manager, err = redlock.NewWithConfig(redlock.Config{Logger: cand.log.logger()}, c.deployment(c.t)...)
+	cand.manager, err = redlock.NewWithConfig(config, c.deployment(c.t)...)
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -13,11 +13,15 @@ import (
 type resource struct {
 	mu      sync.Mutex
 	highest uint64
+	noFloor bool
 }
 
 func (r *resource) floor(context.Context) (uint64, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.noFloor {
+		return 0, nil
+	}
 	return r.highest, nil
 }
 

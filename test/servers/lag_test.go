@@ -103,8 +103,10 @@ func TestReplicaWithAnEarlierTermIsPromoted(t *testing.T) {
 		}
 		failed, back := l.fail(t)
 		for _, x := range contests {
-			x.mayOverlap = learnsWithin(x.durations)
-			x.awaitTerm(3, back, middle.lease+time.Second)
+			if x.kind == byLease { // it has no lock delay
+				x.mayOverlap = learnsWithin(x.durations)
+			}
+			x.awaitTerm(3, back, middle.lease+backWithin)
 		}
 		time.Sleep(settleTime)
 		for _, x := range contests {

@@ -45,10 +45,10 @@ func TestSlotWithTheLeaseMoves(t *testing.T) {
 			}
 			x.wantTerms(1, failed)
 
-			// before the move is over.
+			// before the move is over. The release could not stop the timer of the lock delay.
 			m.End()
 			over := time.Now()
-			if _, ok := x.awaitTerm(2, over, backWithin); !ok {
+			if _, ok := x.awaitTerm(2, over, dur.lease+time.Second); !ok {
 				return
 			}
 			x.join("third")

@@ -45,7 +45,7 @@ func (j *judge) checkOneHolder() {
 	for i, a := range j.tenures {
 		for _, b := range j.tenures[i+1:] {
 			// a is read again: it is still the same tenure, so it was held all the time.
-			if j.trusted(a) && j.trusted(b) && a.holds() && b.holds() && a.holds() {
+			if j.isExclusive(a) && j.isExclusive(b) && a.holds() && b.holds() && a.holds() {
 				j.fault("%s and %s hold the lease", a.process.name, b.process.name)
 			}
 		}

@@ -81,7 +81,7 @@ func (j *judge) entered(t *tenure) {
 	if t.fence == 0 && j.w.plan.fenced() {
 		j.fault("%s got no token", t.process.name)
 	}
-	if t.fence != 0 && t.fence <= j.highest && j.trusted(t) && t.holds() {
+	if t.fence != 0 && t.fence <= j.highest && j.isExclusive(t) && t.holds() {
 		j.fault("%s got token %d, and %d is known", t.process.name, t.fence, j.highest)
 	}
 	j.highest = max(j.highest, t.fence)
@@ -233,6 +233,9 @@ func (j *judge) deleted() {
 }
 
 func (j *judge) trusted(t *tenure) bool { return t.began.After(j.lastDeleted) }
+
+// isExclusive reports whether t must be the only tenure, with the highest token.
+func (j *judge) isExclusive(t *tenure) bool { return j.w.plan.forgetful || j.trusted(t) }
 
 // floor returns what a protected resource would: the highest token.
 func (j *judge) floor(context.Context) (uint64, error) {

@@ -23,6 +23,8 @@ type plan struct {
 	candidates int
 	electors   set // of the candidates; the others use redlock directly
 	agreed     bool
+	forgetful  bool // see newForgetfulPlan
+	volatile   bool
 	floor      bool // candidates ask for the highest token that the resource has seen
 	ttl        time.Duration
 	timeout    time.Duration // OperationTimeout
@@ -43,6 +45,7 @@ type fault struct {
 	dirs              bubble.Direction
 	delay             time.Duration
 	act               action
+	keys              set // of storedKeys
 }
 
 // action is what a fault does to a server.
@@ -54,6 +57,8 @@ const (
 	restartEmpty        // the node is down for longer than any TTL, and comes back without its data
 	adminDelete         // somebody deletes the lease on every node
 	forget              // SCRIPT FLUSH
+	evict
+	rollBack // at its end, to the data at its beginning
 )
 
 // set is a set of small numbers.
@@ -102,7 +107,7 @@ func (p plan) String() string {
 	fmt.Fprintf(&b, "seed %d: %d nodes, %d candidates, of which electors: [%v]\n", p.seed, p.nodes, p.candidates, p.electors)
 	fmt.Fprintf(&b, "TTL %v, renewals every %v, operation timeout %v, latency up to %v, %d client retries, clocks %.1f%% fast\n",
 		p.ttl, p.renewal, p.timeout, p.latency, p.retries, 100*p.fast)
-	fmt.Fprintf(&b, "tokens agreed on %v, above a floor %v; %v of faults:\n", p.agreed, p.floor, p.length)
+	fmt.Fprintf(&b, "tokens agreed on %v, above a floor %v, volatile %v; %v of faults:\n", p.agreed, p.floor, p.volatile, p.length)
 	for _, f := range p.faults {
 		fmt.Fprintln(&b, "  ", f)
 	}

@@ -60,6 +60,7 @@ func (w *world) start(candidate, life int) *process {
 		Expiry:           w.plan.ttl,
 		OperationTimeout: w.plan.timeout,
 		RetryDelay:       w.plan.ttl / 10,
+		Volatile:         w.plan.volatile,
 		Logger:           p.logger(),
 	}, nodes...)
 	if err != nil {

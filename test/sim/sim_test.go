@@ -32,6 +32,13 @@ func TestPlans(t *testing.T) {
 	runSeeds(t, func(_ *testing.T, seed uint64, verbose bool) (string, []string) { return run(newPlan(seed), verbose) })
 }
 
+// TestForgetfulPlans does the same for elections on nodes that evict, are flushed and return to older states.
+func TestForgetfulPlans(t *testing.T) {
+	runSeeds(t, func(_ *testing.T, seed uint64, verbose bool) (string, []string) {
+		return run(newForgetfulPlan(seed), verbose)
+	})
+}
+
 // TestShardPlans does the same for shards: one leader for each, equal numbers for all members, the fewest moves, and no shard
 // without a leader for too long.
 func TestShardPlans(t *testing.T) {

@@ -78,6 +78,7 @@ func newWorld(p plan, verbose bool) *world {
 	for range p.nodes {
 		m := miniredis.NewMiniRedis()
 		m.ClockTTL(true)
+		newRun(m)
 		w.nodes = append(w.nodes, m)
 	}
 	for c := range p.candidates {
@@ -194,6 +195,10 @@ func (w *world) strike(f fault) {
 	case adminDelete:
 		w.judge.deleted()
 		w.eachNode(f, func(m *miniredis.Miniredis) { m.Del(keys.Lease) })
+	case evict:
+		w.evict(f)
+	case rollBack:
+		defer w.snapshot(f)()
 	case forget:
 		w.eachNode(f, flushScripts)
 	case restart:

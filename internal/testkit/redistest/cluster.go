@@ -168,3 +168,11 @@ func (c *Cluster) AwaitOK() {
 	c.tb.Helper()
 	c.await("the Cluster takes commands", c.Err)
 }
+
+// AddReplica gives a master a second replica, which it takes from another master. The Cluster needs
+// --cluster-migration-barrier 2, or it takes the replica back.
+func (c *Cluster) AddReplica(master *Server) {
+	c.tb.Helper()
+	c.do(c.ReplicaOf(c.mastersBut(master)[0]), "CLUSTER", "REPLICATE", c.idOf(master))
+	c.AwaitReplicas()
+}

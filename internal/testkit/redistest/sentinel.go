@@ -29,31 +29,39 @@ type Sentinel struct {
 // data is replicated.
 func StartSentinel(tb testing.TB, opts ...Option) *Sentinel {
 	tb.Helper()
-	return startSentinel(tb, false, opts)
+	return startSentinel(tb, 1, false, opts)
 }
 
 // StartProxiedSentinel is StartSentinel with a proxy for the primary and one for the replica, which clients, Sentinels and
 // replication use.
 func StartProxiedSentinel(tb testing.TB, opts ...Option) *Sentinel {
 	tb.Helper()
-	return startSentinel(tb, true, opts)
+	return startSentinel(tb, 1, true, opts)
 }
 
-func startSentinel(tb testing.TB, proxied bool, opts []Option) *Sentinel {
+// StartSentinelWithTwoReplicas is StartProxiedSentinel with another replica.
+func StartSentinelWithTwoReplicas(tb testing.TB, opts ...Option) *Sentinel {
+	tb.Helper()
+	return startSentinel(tb, 2, true, opts)
+}
+
+func startSentinel(tb testing.TB, replicas int, proxied bool, opts []Option) *Sentinel {
 	tb.Helper()
 	d := &Sentinel{replicated: replicated{tb: tb}}
-	d.servers = StartN(tb, 2, append([]Option{WithArgs("--repl-diskless-sync-delay", "0")}, opts...)...)
+	d.servers = StartN(tb, 1+replicas, append([]Option{WithArgs("--repl-diskless-sync-delay", "0")}, opts...)...)
 	if proxied {
 		d.announce("replica-announce-port")
 	}
-	primary, replica := d.servers[0], d.servers[1]
+	primary := d.servers[0]
 	host, port := hostPort(d.addr(primary))
-	d.check(replica.Client().ReplicaOf(tb.Context(), host, port).Err(), "make a replica")
+	for _, replica := range d.servers[1:] {
+		d.check(replica.Client().ReplicaOf(tb.Context(), host, port).Err(), "make a replica")
+	}
 	d.AwaitReplicas()
 	// A Sentinel reads the state of the primary at once, and again only ten seconds later.
 	d.await("the primary counts its replica as connected", func() error {
 		info, err := primary.Client().Info(tb.Context(), "replication").Result()
-		if err == nil && !strings.Contains(info, "state=online") {
+		if err == nil && strings.Count(info, "state=online") < replicas {
 			err = errors.New("it does not")
 		}
 		return err
@@ -102,7 +110,7 @@ func (d *Sentinel) AwaitReady() {
 			if err != nil {
 				return err
 			}
-			if info["num-other-sentinels"] != fmt.Sprint(numSentinels-1) || info["num-slaves"] != "1" || info["flags"] != "master" {
+			if info["num-other-sentinels"] != fmt.Sprint(numSentinels-1) || info["num-slaves"] != fmt.Sprint(len(d.servers)-1) || info["flags"] != "master" {
 				return fmt.Errorf("%s knows %s others and %s replicas, and of the primary that it is %s",
 					s.Addr(), info["num-other-sentinels"], info["num-slaves"], info["flags"])
 			}

@@ -1,0 +1,182 @@
+package redlock_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/go-logr/logr"
+	"github.com/go-logr/logr/funcr"
+	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// delayed returns a Lock of a new contender with a lock delay, and its Witness.
+func delayed(m *redlock.Manager, opts ...redlock.LockOption) (*redlock.Lock, *redlock.Witness) {
+	w := m.NewWitness("k", "counter", logr.Logger{})
+	return m.NewLock("k", append(opts, redlock.WithQuorumFencing("counter"), redlock.WithLockDelay(w), redlock.WithAttempts(1))...), w
+}
+
+// wantLockAfter fails the test unless l acquires the lease after d.
+func wantLockAfter(t *testing.T, l *redlock.Lock, d time.Duration) {
+	t.Helper()
+	begin := time.Now()
+	must(t, l.Lock(t.Context()))
+	if took := time.Since(begin); (took - d).Abs() > 20*time.Millisecond {
+		t.Errorf("it acquired the lease after %v, want %v", took, d)
+	}
+	synctest.Wait()
+}
+
+func (w world) del(keys string) {
+	for _, s := range w {
+		for key := range strings.FieldsSeq(keys) {
+			s.Del(key)
+		}
+	}
+}
+
+func TestLeaseThatVanishedIsNotFree(t *testing.T) {
+	const all = "k k:timer k:term counter"
+	for name, c := range map[string]struct {
+		keys              string
+		witness, volatile bool
+		wait              time.Duration
+	}{
+		"lease":                  {"k", false, false, 25 * time.Second},
+		"lease and counter":      {"k counter", false, false, 25 * time.Second},
+		"keys with a TTL":        {"k k:timer", false, false, 30 * time.Second},
+		"lease and record":       {"k k:term", false, false, 30 * time.Second},
+		"all but the counter":    {"k k:timer k:term", true, false, 30 * time.Second},
+		"all, with a witness":    {all, true, false, 30 * time.Second},
+		"all, without a witness": {all, false, true, 30 * time.Second},
+	} {
+		for _, unlocks := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, Unlock %v", name, unlocks), func(t *testing.T) {
+				inVirtualTime(t, func(t *testing.T, w world) {
+					cfg := redlock.Config{Volatile: c.volatile}
+					a, _ := delayed(w.instance(t, cfg).Manager, redlock.WithAutoRenew(10*time.Second))
+					b, witness := delayed(w.instance(t, cfg).Manager)
+					must(t, a.Lock(t.Context()))
+					time.Sleep(time.Second)
+					if c.witness {
+						_, _, err := witness.Holder(t.Context(), time.Second)
+						must(t, err)
+					}
+					time.Sleep(14 * time.Second)
+					w.del(c.keys)
+					wait := c.wait
+					if unlocks {
+						wait = 8 * time.Second // the next renewal, and then the end of the work
+						async(t, func() { time.Sleep(wait); wantIs(t, a.Unlock(context.Background()), redlock.ErrLockLost) })
+					}
+					wantLockAfter(t, b, wait)
+					if b.FencingToken() <= a.FencingToken() || b.FencingToken() >= 1<<53 {
+						t.Errorf("token %d follows %d", b.FencingToken(), a.FencingToken())
+					}
+					time.Sleep(time.Second)
+				})
+			})
+		}
+	}
+}
+
+// A Lock without the option stands for a process that knows no lock delay.
+func TestLockDelaySlowsNoFirstLeaseHandoverOrTakeover(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, w world) {
+		m := w.instance(t, redlock.Config{}).Manager
+		var wait time.Duration
+		for i, step := range strings.Fields("release plain-release expire release expire plain-expire release") {
+			l, _ := delayed(m)
+			if strings.HasPrefix(step, "plain") {
+				l = m.NewLock("k", redlock.WithQuorumFencing("counter"))
+			}
+			wantLockAfter(t, l, wait)
+			if l.FencingToken() != uint64(i+1) {
+				t.Errorf("lease %d has token %d", i+1, l.FencingToken())
+			}
+			if wait = 30 * time.Second; strings.HasSuffix(step, "release") {
+				mustRelease(t, l)
+				wait = 0
+			}
+		}
+	})
+}
+
+func TestLateUnlockDoesNotEndTheDelayOfTheNextHolder(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, w world) {
+		m := w.instance(t, redlock.Config{}).Manager
+		a, _ := delayed(m, redlock.WithAutoRenew(10*time.Second))
+		b, _ := delayed(m)
+		wantLockAfter(t, a, 0)
+		w.del("k")
+		must(t, b.TryLockAfterDelay(t.Context()))
+		synctest.Wait()
+		w.del("k k:timer")
+		wantIs(t, a.Unlock(t.Context()), redlock.ErrLockLost)
+		if err := a.TryLock(t.Context()); redlock.DelayOf(err) != 30*time.Second || !strings.Contains(err.Error(), "evicted") {
+			t.Errorf("the error is %v", err)
+		}
+	})
+}
+
+func TestRestartFromAnOlderSnapshotDelaysANewcomer(t *testing.T) {
+	s := newSite(t, 1)
+	cfg := redlock.Config{OperationTimeout: 5 * time.Second}
+	a, _ := delayed(s.manager(t, cfg))
+	must(t, a.TryLock(t.Context()))
+	mustRelease(t, a)
+	must(t, s.servers[0].Client().Save(t.Context()).Err())
+	must(t, a.TryLock(t.Context()))
+	s.servers[0].Restart()
+	b, _ := delayed(s.manager(t, cfg))
+	if err := b.TryLock(t.Context()); redlock.DelayOf(err) == 0 || !strings.Contains(err.Error(), "restarted") {
+		t.Fatalf("the error is %v", err)
+	}
+	wantIs(t, a.Unlock(t.Context()), redlock.ErrLockLost)
+	if must(t, b.TryLock(t.Context())); b.FencingToken() != 3 {
+		t.Errorf("token %d follows 2", b.FencingToken())
+	}
+}
+
+func TestUserWithoutTheRecordHasALockDelayFromWhatItSaw(t *testing.T) {
+	s := newSite(t, 1)
+	admin := s.servers[0].Client()
+	must(t, admin.ACLSetUser(t.Context(), "u", strings.Fields("on >p ~k ~counter +get +set +del +incr +pttl +pexpire +eval +evalsha +ping")...).Err())
+	var asked atomic.Int32
+	m := s.manager(t, redlock.Config{OperationTimeout: 5 * time.Second, Logger: funcr.New(func(_, line string) {
+		if strings.Contains(line, "~k:term ~k:timer +info") {
+			asked.Add(1)
+		}
+	}, funcr.Options{})}, func(o *redis.Options) { o.Username, o.Password = "u", "p" })
+	a, _ := delayed(m)
+	b, _ := delayed(m)
+	must(t, a.TryLock(t.Context()))
+	must(t, a.Extend(t.Context(), 30*time.Second))
+	wantIs(t, b.TryLock(t.Context()), redlock.ErrNotAcquired)
+	must(t, admin.FlushAll(t.Context()).Err())
+	if err := b.TryLock(t.Context()); redlock.DelayOf(err) == 0 {
+		t.Fatalf("the error is %v", err)
+	}
+	wantIs(t, a.Unlock(t.Context()), redlock.ErrLockLost)
+	if must(t, b.TryLock(t.Context())); b.FencingToken() != 2 {
+		t.Errorf("token %d follows 1", b.FencingToken())
+	}
+	eventually(t, 5*time.Second, "each contender has named the rights once", func() bool { return asked.Load() == 2 })
+}
+
+func TestFullServerStillRenewsAndReleases(t *testing.T) {
+	s := newSite(t, 1)
+	a, _ := delayed(s.manager(t, redlock.Config{OperationTimeout: 5 * time.Second}))
+	must(t, a.TryLock(t.Context()))
+	must(t, s.servers[0].Client().ConfigSet(t.Context(), "maxmemory", "1").Err())
+	must(t, a.Extend(t.Context(), 30*time.Second))
+	mustRelease(t, a)
+	must(t, s.servers[0].Client().ConfigSet(t.Context(), "maxmemory", "0").Err())
+	must(t, a.TryLock(t.Context()))
+}

@@ -1,0 +1,140 @@
+//go:build servers
+
+package servers
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// brief leaves a second between two renewals, in which a second leader would be seen.
+var brief = durations{4 * time.Second, 3 * time.Second, time.Second}
+
+// elections returns a contest for each kind of candidate, without a floor for the epochs.
+func elections(t *testing.T, d func() deployment, config redlock.Config, suits func(string) bool) (contests []*contest) {
+	t.Helper()
+	for _, k := range []kind{byElector, byLeaderElector} {
+		contests = append(contests, newContest(t, d(), t.Name(), k, uniqueName(t, suits), brief,
+			func(c *contest) { c.config, c.resource.noFloor = config, true }))
+	}
+	return contests
+}
+
+func do(t *testing.T, s *redistest.Server, command string) {
+	t.Helper()
+	var args []any
+	for word := range strings.FieldsSeq(command) {
+		args = append(args, word)
+	}
+	if err := s.Client().Do(t.Context(), args...).Err(); err != nil {
+		t.Fatal(command, err)
+	}
+}
+
+func evict(policy string) func(*testing.T, *redistest.Server) {
+	return func(t *testing.T, s *redistest.Server) {
+		do(t, s, "CONFIG SET maxmemory-policy "+policy)
+		do(t, s, "CONFIG SET maxmemory 1")
+		for range 20 { // each command evicts
+			do(t, s, "PING")
+		}
+		do(t, s, "CONFIG SET maxmemory 0")
+	}
+}
+
+// The judge of each contest checks that two never lead, and that epochs grow.
+func TestRedisThatForgetsHasOneLeader(t *testing.T) {
+	t.Parallel()
+	empty := func(_ *testing.T, s *redistest.Server) { s.RestartEmpty() }
+	for name, c := range map[string]struct {
+		forget             func(*testing.T, *redistest.Server)
+		newcomer, volatile bool
+	}{
+		"empty restart":              {empty, false, false},
+		"empty restart and newcomer": {empty, true, true},
+		"older snapshot":             {func(_ *testing.T, s *redistest.Server) { s.Restart() }, true, false},
+		"volatile-lru":               {evict("volatile-lru"), true, false},
+		"allkeys-lru":                {evict("allkeys-lru"), true, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := redistest.StartN(t, 1)
+			contests := elections(t, func() deployment { return onServers(s) }, redlock.Config{Volatile: c.volatile}, everywhere)
+			for _, x := range contests {
+				x.all()[1].end()
+				x.all()[0].end()
+			}
+			do(t, s[0], "SAVE")
+			for _, x := range contests {
+				x.join("third")
+				x.awaitTerm(2, time.Now(), backWithin)
+				x.join("fourth")
+			}
+			time.Sleep(brief.retry * 5 / 4) // the follower has seen the term
+			c.forget(t, s[0])
+			back := time.Now()
+			for _, x := range contests {
+				if c.newcomer {
+					x.join("newcomer")
+				}
+			}
+			for _, x := range contests {
+				x.awaitTerm(3, back, brief.lease+brief.retry)
+			}
+		})
+	}
+}
+
+// beside is d, except that the first candidate reaches only the primary, and not through its proxy.
+func beside(primary *redistest.Server, d deployment) func() deployment {
+	return func() deployment {
+		next := onServers([]*redistest.Server{primary})
+		return func(t *testing.T) []redlock.Node {
+			defer func() { next = d }()
+			return next(t)
+		}
+	}
+}
+
+func TestPrimaryIsCutOffTogetherWithTheLeader(t *testing.T) {
+	t.Parallel()
+	config := redlock.Config{ReplicaAcks: 1}
+	wantSecond := func(contests []*contest) {
+		back := time.Now()
+		for _, x := range contests {
+			for x.all()[1].epoch() == 0 { // the other replica must follow the new primary before the delay begins
+				if time.Sleep(lookInterval); time.Since(back) > 90*time.Second {
+					x.t.Fatalf("%v: the follower does not lead: %s", x, x.logs())
+				}
+			}
+		}
+	}
+	t.Run("Sentinel", func(t *testing.T) {
+		t.Parallel()
+		d := redistest.StartSentinelWithTwoReplicas(t)
+		primary := d.Primary()
+		contests := elections(t, beside(primary, onSentinel(d)), config, everywhere)
+		d.Proxy(primary).Refuse()
+		wantSecond(contests)
+	})
+	t.Run("Cluster", func(t *testing.T) {
+		t.Parallel()
+		c := redistest.StartProxiedCluster(t, redistest.WithArgs("--cluster-migration-barrier", "2"))
+		master := c.MasterOf("any")
+		c.AddReplica(master)
+		contests := elections(t, beside(master, onCluster(c)), config, func(key string) bool { return c.MasterOf(key) == master })
+		c.Proxy(master).Refuse()
+		time.Sleep(brief.lease)
+		for _, x := range contests {
+			if x.leader() != nil {
+				t.Errorf("%v: a master without replicas keeps a leader: %s", x, x.logs())
+			}
+		}
+		master.Kill() // the proxy does not cut the cluster bus
+		wantSecond(contests)
+	})
+}
