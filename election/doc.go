@@ -63,8 +63,8 @@
 //
 // Followers do not poll. They wait for the release, or until the TTL that they have read is over, and then read the lease
 // again: one read per candidate and LeaseDuration. Where releases cannot be received (an ACL, a proxy without
-// subscriptions) they read the lease every RetryPeriod. If somebody deletes the lease by hand, the leader notices it within
-// RetryPeriod, and the followers at the end of the TTL that they have read.
+// subscriptions) they read the lease every RetryPeriod. If somebody deletes the lease by hand, or Redis loses it, the leader notices
+// that within RetryPeriod. Nobody else leads until its work has returned or its lease must have ended: see redlock.WithLockDelay.
 //
 // # Controllers
 //

@@ -109,6 +109,7 @@ func (e *Elector) run(ctx context.Context, loop func(*redlock.Watch) error) erro
 		return fmt.Errorf("election %s: it is already running", e.lease)
 	}
 	defer e.running.Store(false)
+	defer e.delayed.Store(false)
 	if err := e.metrics.register(e.cfg.Registerer); err != nil {
 		return fmt.Errorf("election %s: Config.Registerer refuses the metrics: %w", e.lease, err)
 	}

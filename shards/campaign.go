@@ -19,6 +19,7 @@ func (s *session) campaign() {
 		}
 	}
 	s.forgetRefusals()
+	s.excuseDelays()
 	for shard, c := range s.candidates {
 		switch {
 		case s.mayLead(shard):
@@ -63,6 +64,18 @@ func (s *session) cannotAcquire(shard int, c *candidate) bool {
 	}
 	return !c.isLeading() && !c.isBusy() && !c.isMoving() &&
 		s.isOpen(shard) && s.view.isAssigned(shard) && time.Since(c.begun) > 2*s.cfg.RetryPeriod
+}
+
+// excuseDelays keeps shards from counting as abandoned during a lock delay: no other member could lead them either.
+func (s *session) excuseDelays() {
+	if !slices.ContainsFunc(s.candidates, func(c *candidate) bool { return c.elector.Delayed() }) {
+		return
+	}
+	for shard, since := range s.unled {
+		if !since.IsZero() {
+			s.unled[shard] = time.Now()
+		}
+	}
 }
 
 // forgetRefusals forgets that leases could not be acquired once this member has one of them: they were only late.
