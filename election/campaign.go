@@ -97,19 +97,14 @@ func (e *Elector) observe(ctx context.Context, w *redlock.Watch) {
 			ttl = jittered(e.cfg.RetryPeriod)
 		case held:
 			vacant = 0
-		default:
-			vacant = nextVacantWait(vacant, e.cfg.RetryPeriod)
+		default: // an acquisition is not published, and mostly follows the release at once
+			vacant = min(8*vacant+5*time.Millisecond, e.cfg.RetryPeriod)
 			ttl = vacant
 		}
 		if w.Wait(ctx, ttl) != nil {
 			return
 		}
 	}
-}
-
-// nextVacantWait returns when to read a free lease again. An acquisition is not published, and mostly follows the release at once.
-func nextVacantWait(last, limit time.Duration) time.Duration {
-	return min(2*last+5*time.Millisecond, limit)
 }
 
 // readHolder reads who holds the lease, and notes it. ttl is the time after which the lease has to be read again.

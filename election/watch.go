@@ -59,7 +59,7 @@ func watch(ctx context.Context, m *redlock.Manager, key string, send func(Leader
 			if held {
 				l, wait, vacantWait = leaderOf(h), min(h.TTL, maxHeldWait), 0
 			} else {
-				vacantWait = nextVacantWait(vacantWait, maxVacantWait)
+				vacantWait = min(2*vacantWait+5*time.Millisecond, maxVacantWait)
 				wait = vacantWait
 			}
 			if first || !l.equal(last) {

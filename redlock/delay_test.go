@@ -89,9 +89,9 @@ func TestLeaseThatVanishedIsNotFree(t *testing.T) {
 // A Lock without the option stands for a process that knows no lock delay.
 func TestLockDelaySlowsNoFirstLeaseHandoverOrTakeover(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
-		m := w.instance(t, redlock.Config{}).Manager
 		var wait time.Duration
 		for i, step := range strings.Fields("release plain-release expire release expire plain-expire release") {
+			m := w.instance(t, redlock.Config{}).Manager
 			l, _ := delayed(m)
 			if strings.HasPrefix(step, "plain") {
 				l = m.NewLock("k", redlock.WithQuorumFencing("counter"))
@@ -104,6 +104,7 @@ func TestLockDelaySlowsNoFirstLeaseHandoverOrTakeover(t *testing.T) {
 				mustRelease(t, l)
 				wait = 0
 			}
+			must(t, m.Close())
 		}
 	})
 }
