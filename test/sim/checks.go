@@ -65,7 +65,8 @@ func (j *judge) checkIsTrue(t *tenure, tokens []string) {
 	isTrue := 2*holders > len(tokens)
 	switch {
 	case !j.trusted(t):
-		if t.entered.Before(j.lastDeleted) && time.Since(j.lastDeleted) > j.w.plan.maxTTL() && t.holds() {
+		everywhere := !j.w.plan.forgetful // otherwise a majority may still have it
+		if everywhere && t.entered.Before(j.lastDeleted) && time.Since(j.lastDeleted) > j.w.plan.maxTTL() && t.holds() {
 			j.fault("%s holds a lease that was deleted %v ago", t.process.name, time.Since(j.lastDeleted))
 		}
 	case isTrue:
