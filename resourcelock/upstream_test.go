@@ -294,12 +294,12 @@ func (s servers) refuseRenewals(r *renewalPlan) {
 	}
 }
 
-// isRenewal recognizes a renewal by its arguments: script, 1, key, token, TTL in milliseconds.
+// isRenewal recognizes a renewal by its arguments: script, 2, two keys, token, two TTLs in milliseconds.
 func isRenewal(cmd string, args []string) bool {
-	if !strings.EqualFold(cmd, "EVALSHA") && !strings.EqualFold(cmd, "EVAL") || len(args) != 5 {
+	if !strings.EqualFold(cmd, "EVALSHA") && !strings.EqualFold(cmd, "EVAL") || len(args) != 7 {
 		return false
 	}
-	_, err := strconv.Atoi(args[4])
+	_, err := strconv.Atoi(args[5])
 	return err == nil
 }
 

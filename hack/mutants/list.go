@@ -79,6 +79,41 @@ var mutants = []mutant{
 		"	if yes && l.m.cfg.RestartGuard && !a.t.lease.hasPassedGuard(c.Node) {",
 		"	if false {"}},
 
+	// Exclusion: the lock delay.
+	{"a renewal leaves the timer behind", "redlock.TestLeaseThatVanishedIsNotFree", scripts + "renew.lua", []string{
+		"if KEYS[2] and",
+		"if false and"}},
+	{"a missing timer is no evidence", "redlock.TestLeaseThatVanishedIsNotFree", scripts + "delay.lua", []string{
+		"state == 'open' and not timer",
+		"false"}},
+	{"a missing record is no evidence", "redlock.TestLeaseThatVanishedIsNotFree", scripts + "delay.lua", []string{
+		"or expect ~= '' or",
+		"or"}},
+	{"a lower counter is no evidence", "redlock.TestUserWithoutTheRecordHasALockDelayFromWhatItSaw", scripts + "delay.lua", []string{
+		"if less(count, seen) then",
+		"if false then"}},
+	{"another server is no evidence", "redlock.TestRestartFromAnOlderSnapshotDelaysANewcomer", scripts + "delay.lua", []string{
+		"and last_run ~= run then",
+		"and false then"}},
+	{"a lost counter is not raised", "redlock.TestRestartFromAnOlderSnapshotDelaysANewcomer", scripts + "delay.lua", []string{
+		"if fenced and less(count, to) then",
+		"if false then"}},
+	{"the delay ends before the work", "redlock.TestLeaseThatVanishedIsNotFree", "redlock/delay.go", []string{
+		"&& why.Gone()",
+		"&& false"}},
+	{"a former holder ends a later delay", "redlock.TestLateUnlockDoesNotEndTheDelayOfTheNextHolder", "redlock/delay.go", []string{
+		"if !valid || len",
+		"if _ = valid; len"}},
+	{"volatile tokens ignore the clock", "redlock.TestLeaseThatVanishedIsNotFree", "redlock/acquire.go", []string{
+		"if l.m.cfg.Volatile {",
+		"if false {"}},
+	{"an unconfirmed renewal counts", "redlock.TestNewPrimaryHoldsOffFromItsFirstConfirmedWrite", "redlock/renew_attempt.go", []string{
+		"if yes && c.Unconfirmed() != nil {",
+		"if false {"}},
+	{"a new primary holds off from its first write", "redlock.TestNewPrimaryHoldsOffFromItsFirstConfirmedWrite", scripts + "delay.lua", []string{
+		"and confirmed ~= run then",
+		"and false then"}},
+
 	// Exclusion: the work of leaders.
 	{"the lease is released before the work has ended", "election.TestStopKeepsTheLeaseUntilTheWorkHasReturned", "election/term.go", []string{
 		"	case <-t.lock.Lost():\n	case <-t.returned.Done():\n",

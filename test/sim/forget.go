@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
@@ -49,40 +50,51 @@ func (w *world) evict(f fault) {
 
 // snapshot returns a function that restarts the nodes with the data that they have now.
 func (w *world) snapshot(f fault) (restore func()) {
-	var sets []func()
-	taken := time.Now()
-	w.eachNode(f, func(m *miniredis.Miniredis) {
-		for _, key := range m.Keys() {
-			value, _ := m.Get(key)
-			ttl := m.TTL(key)
-			sets = append(sets, func() {
-				if left := ttl - time.Since(taken); ttl == 0 {
-					_ = m.Set(key, value)
-				} else if left > 0 {
-					_ = m.Set(key, value)
-					m.SetTTL(key, left)
-				}
-			})
-		}
-	})
+	loads := make(map[*miniredis.Miniredis]func(*miniredis.Miniredis))
+	w.eachNode(f, func(m *miniredis.Miniredis) { loads[m] = save(m) })
 	return func() {
 		w.judge.deleted()
 		w.judge.gone(nil) // a lease of the past has no holder
-		w.eachNode(f, func(m *miniredis.Miniredis) { m.FlushAll(); newRun(m) })
-		for _, set := range sets {
-			set()
+		for m, load := range loads {
+			newRun(m, nil)
+			load(m)
 		}
 	}
 }
 
-// newRun gives a server a new replication ID. miniredis has none.
-func newRun(m *miniredis.Miniredis) {
+// save returns a function that replaces the data of a server by that which m has now.
+func save(m *miniredis.Miniredis) (load func(*miniredis.Miniredis)) {
+	saved, values, ttls := time.Now(), make(map[string]string), make(map[string]time.Duration)
+	for _, key := range m.Keys() {
+		values[key], _ = m.Get(key)
+		ttls[key] = m.TTL(key)
+	}
+	return func(to *miniredis.Miniredis) {
+		to.FlushAll()
+		for key, ttl := range ttls {
+			if left := ttl - time.Since(saved); ttl == 0 {
+				_ = to.Set(key, values[key])
+			} else if left > 0 {
+				_ = to.Set(key, values[key])
+				to.SetTTL(key, left)
+			}
+		}
+	}
+}
+
+// newRun gives a server what miniredis lacks: a replication ID, and a number of replicas that confirm writes, if replicas is not nil.
+func newRun(m *miniredis.Miniredis, replicas *atomic.Int32) {
 	flushScripts(m) // which also starts it
 	info := fmt.Sprintf("master_replid:%x", rand.Uint64())
 	m.Server().SetPreHook(func(p *server.Peer, command string, _ ...string) bool {
-		if command == "INFO" {
+		switch {
+		case command == "INFO":
 			p.WriteBulk(info)
+		case command == "WAIT" && replicas != nil:
+			p.WriteInt(int(replicas.Load()))
+		default:
+			return false
 		}
-		return command == "INFO"
+		return true
 	})
 }

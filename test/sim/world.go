@@ -78,7 +78,7 @@ func newWorld(p plan, verbose bool) *world {
 	for range p.nodes {
 		m := miniredis.NewMiniRedis()
 		m.ClockTTL(true)
-		newRun(m)
+		newRun(m, nil)
 		w.nodes = append(w.nodes, m)
 	}
 	for c := range p.candidates {
