@@ -202,3 +202,19 @@ func TestNewReportsBadConfig(t *testing.T) {
 		}
 	}
 }
+
+func TestJobWaitsForARunWhoseLeaseHasVanished(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, client := bubble.Redis(t)
+		first, _ := leases(t, client())
+		second, _ := leases(t, client())
+		go first.Job(t.Context(), "job", func(ctx context.Context, _ uint64) error { <-ctx.Done(); return nil }).Run()
+		time.Sleep(time.Second)
+		server.Del("{ns/job}:lease")
+		begin, waited := time.Now(), time.Duration(0)
+		second.Job(t.Context(), "job", func(context.Context, uint64) error { waited = time.Since(begin); return nil }).Run()
+		if waited != 9*time.Second {
+			t.Errorf("the second run began after %v, want at the next renewal of the first", waited)
+		}
+	})
+}

@@ -38,6 +38,8 @@ type Settings struct {
 	TTL   time.Duration // of every lease
 	Renew time.Duration // how often a lease is renewed while it is held; 0: never
 
+	ReplicaAcks int // only the floor and this library wait for them
+
 	Token, CAFile string // of an API server
 }
 

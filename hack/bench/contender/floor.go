@@ -72,7 +72,7 @@ func newToken() string {
 
 func (m *floorMutex) TryLock(ctx context.Context) error {
 	m.token = newToken()
-	granted, err := m.client.SetNX(ctx, m.key, m.token, m.settings.TTL).Result()
+	granted, err := m.set(ctx)
 	switch {
 	case err != nil:
 		return err
@@ -83,6 +83,17 @@ func (m *floorMutex) TryLock(ctx context.Context) error {
 		m.lease = m.renewals.add(m.key, m.token)
 	}
 	return nil
+}
+
+func (m *floorMutex) set(ctx context.Context) (granted bool, err error) {
+	if m.settings.ReplicaAcks == 0 {
+		return m.client.SetNX(ctx, m.key, m.token, m.settings.TTL).Result()
+	}
+	pipe := m.client.Pipeline()
+	set, wait := pipe.SetNX(ctx, m.key, m.token, m.settings.TTL), pipe.Do(ctx, "WAIT", m.settings.ReplicaAcks, 250)
+	_, err = pipe.Exec(ctx)
+	acks, _ := wait.Int()
+	return set.Val() && acks >= m.settings.ReplicaAcks, err
 }
 
 func (m *floorMutex) Lock(ctx context.Context) error { return tryUntil(ctx, m.TryLock) }

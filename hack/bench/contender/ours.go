@@ -30,7 +30,7 @@ func openOursFenced(s Settings) (Session, error) {
 	return o, nil
 }
 
-// openOursCancellable uses contexts that can be cancelled. This needs one more goroutine per call.
+// openOursCancellable uses contexts that can be cancelled.
 func openOursCancellable(s Settings) (Session, error) {
 	o, err := newOurs(s, plainNode)
 	if err != nil {
@@ -56,7 +56,7 @@ func newOurs(s Settings, nodeOf func(*redis.Client) (redlock.Node, error)) (*our
 		}
 	}
 	var err error
-	if o.manager, err = redlock.NewWithConfig(redlock.Config{Expiry: s.TTL}, nodes...); err != nil {
+	if o.manager, err = redlock.NewWithConfig(redlock.Config{Expiry: s.TTL, ReplicaAcks: s.ReplicaAcks}, nodes...); err != nil {
 		return nil, errors.Join(err, closeAll(o.clients))
 	}
 	return o, nil

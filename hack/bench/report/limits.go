@@ -66,6 +66,10 @@ var limits = []Limit{
 	{"far-leases", contender.Ours, "lost", none},
 	{"far-leases", contender.Ours, "not acquired", none},
 
+	{"replica-pairs", contender.Ours, "to the floor", atMost(1.3)},
+	{"replica-elections", contender.OursElection, "lost", none},
+	{"replica-elections", contender.OursElection, "not begun", none},
+
 	{"elections-led", contender.OursElection, "CPU per second", atMost(59 * ms)},
 	{"elections-led", contender.OursElection, "CPU to plain leases", atMost(1.5)},
 	{"elections-led", contender.OursElection, "memory", atMost(12 * kib)},

@@ -19,6 +19,7 @@ type Scenario struct {
 	About      string // how it is measured
 	Contenders []string
 	Nodes      int                           // redis-servers; one if it is 0
+	Replicated bool                          // each has a replica
 	Fault      func() (*servers.Node, error) // one more node, which is out of order
 	RoundTrip  time.Duration                 // between the contender and every server
 	Task       func(Size) measure.Task
@@ -78,5 +79,5 @@ func All() []*Scenario {
 	all = append(all, waitScenarios()...)
 	all = append(all, manyScenarios()...)
 	all = append(all, electionScenarios()...)
-	return all
+	return append(all, replicaScenarios()...)
 }

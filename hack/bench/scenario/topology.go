@@ -29,6 +29,13 @@ func (s *Scenario) start(ctx context.Context) (t *topology, err error) {
 			return t, err
 		}
 		t.nodes, t.closes = append(t.nodes, r), append(t.closes, func() { _ = r.Close() })
+		if s.Replicated {
+			replica, err := r.StartReplica(ctx)
+			if err != nil {
+				return t, err
+			}
+			t.closes = append(t.closes, func() { _ = replica.Close() })
+		}
 		addr := r.Addr
 		if s.RoundTrip > 0 {
 			link, err := servers.StartLink(addr, s.RoundTrip)

@@ -48,6 +48,20 @@ func StartRedis(ctx context.Context, args ...string) (*Redis, error) {
 	return nil, fmt.Errorf("start redis-server: %w", errors.Join(errs...))
 }
 
+// StartReplica starts a replica of r, and waits until it confirms writes.
+func (r *Redis) StartReplica(ctx context.Context) (*Redis, error) {
+	host, port, _ := net.SplitHostPort(r.Addr)
+	replica, err := StartRedis(ctx, "--replicaof", host, port, "--repl-diskless-load", "swapdb")
+	if err != nil {
+		return nil, err
+	}
+	_ = r.Client.Set(ctx, "replicated", 1, 0).Err()
+	if n, err := r.Client.Wait(ctx, 1, 2*readyTimeout).Result(); n == 0 {
+		return nil, errors.Join(errors.New("the replica confirms nothing"), err, replica.Close())
+	}
+	return replica, nil
+}
+
 func startRedis(ctx context.Context, binary string, args []string) (*Redis, error) {
 	addr, err := freeAddr()
 	if err != nil {
