@@ -50,7 +50,8 @@ func (s *Membership) ID() string { return s.id }
 // but it can say in its metadata that it does.
 //
 // With a Redlock Manager the members are those that a majority of the nodes has. If too few nodes answer, Announce returns a
-// *QuorumError that is ErrInconclusive. The member may have been added nevertheless.
+// *QuorumError that is ErrInconclusive. The member may have been added nevertheless. A node where a script may not call TIME
+// fails with NOTIME.
 func (s *Membership) Announce(ctx context.Context, metadata string, ttl time.Duration, alert bool) ([]Member, error) {
 	if len(metadata) > MaxMetadata {
 		return nil, invalid("metadata", fmt.Sprintf("%d bytes", len(metadata)), fmt.Sprintf(

@@ -26,7 +26,7 @@ var (
 	Request  = load("c67f8e83033f2620d841b2e8aa0fe3ae986d7871", "request")
 	ReadTTL  = load("958749096bd96979f5cbd9b8256e177572467fb2", "ttl")
 	Read     = load("d78b793df3b672eb3e7c2ea459944969c67280a6", "read")
-	Announce = load("3e901985748432ee2af1a4afd5999c61257e7597", "announce")
+	Announce = load("340c6f69a1d63f4f2819ef0c02fcdd70379863f9", "announce")
 	Uptime   = load("099cdf9db0352183fad52572e4628c34eed44970", "uptime")
 )
 

@@ -6,7 +6,10 @@
 -- An announcement that arrives after a later one changes nothing.
 local stored = redis.pcall('HGETALL', KEYS[1])
 if stored.err then return stored end
-local time = redis.call('TIME')
+local allowed, time = pcall(function() return redis.call('TIME') end)
+if not allowed then
+  return redis.error_reply('NOTIME groups and shards need TIME in a script: allow +time to this user, or use a server that permits it')
+end
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 
 local members, late = {}, false
