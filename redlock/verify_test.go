@@ -74,6 +74,7 @@ func TestVerifyPersistence(t *testing.T) {
 				}
 				m := manager(t, connect(t, servers...), redlock.Config{})
 				wantFaults(t, m.Verify(t.Context()), faults...)
+				wantFaults(t, manager(t, connect(t, servers...), redlock.Config{Volatile: true}).Verify(t.Context()))
 
 				// The guard covers this, unless there are counters.
 				m = manager(t, connect(t, servers...), redlock.Config{RestartGuard: true})
@@ -96,8 +97,8 @@ func TestVerifyEviction(t *testing.T) {
 		{"0", "allkeys-lru", false},
 		{"100mb", "noeviction", false},
 		{"100mb", "allkeys-lru", true},
-		{"100mb", "volatile-lru", true},
-		{"100mb", "volatile-ttl", true},
+		{"100mb", "volatile-lru", false},
+		{"100mb", "volatile-ttl", false},
 	} {
 		t.Run(c.policy+" "+c.limit, func(t *testing.T) {
 			s := redistest.Start(t, redistest.WithAOF(), redistest.WithArgs("--maxmemory", c.limit, "--maxmemory-policy", c.policy))
@@ -106,6 +107,7 @@ func TestVerifyEviction(t *testing.T) {
 				want = [][]string{{"node 0", c.policy, "104857600", "noeviction"}}
 			}
 			wantFaults(t, manager(t, connect(t, s), redlock.Config{}).Verify(t.Context()), want...)
+			wantFaults(t, manager(t, connect(t, s), redlock.Config{Volatile: true}).Verify(t.Context()))
 		})
 	}
 }
@@ -351,3 +353,35 @@ type proxyError string
 
 func (e proxyError) Error() string { return string(e) }
 func (proxyError) RedisError()     {}
+
+func TestVerifyNamesWhatReplicaAcksLacks(t *testing.T) {
+	s := redistest.Start(t)
+	m := manager(t, connect(t, s), redlock.Config{Volatile: true, ReplicaAcks: 1, OperationTimeout: 5 * time.Second})
+	tooFew := []string{"ReplicaAcks is 1", "replicas is 0"}
+	wantFaults(t, m.Verify(t.Context()), tooFew)
+	must(t, s.Client().ACLSetUser(t.Context(), "default", "-wait").Err())
+	wantFaults(t, m.Verify(t.Context()), []string{"refuses WAIT", "+wait"}, tooFew)
+}
+
+func TestInspectJudgesASentinelClient(t *testing.T) {
+	d := redistest.StartSentinel(t)
+	c := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: d.Name(), SentinelAddrs: d.Addrs()})
+	t.Cleanup(func() { _ = c.Close() })
+	cfg := redlock.Config{Volatile: true, OperationTimeout: 5 * time.Second}
+	wantFaults(t, manager(t, []redlock.Node{c}, cfg).Verify(t.Context()), []string{"cut off", "set it to 1"})
+	cfg.ReplicaAcks = 1
+	v, err := manager(t, []redlock.Node{c}, cfg).Inspect(t.Context())
+	if err != nil || len(v.Faults)+len(v.Risks) > 0 || !strings.Contains(fmt.Sprint(v.Notes), "MaxRetries is 3, set -1") {
+		t.Errorf("the verdict is %v (%v)", v, err)
+	}
+}
+
+func TestAnnounceNamesARefusedTime(t *testing.T) {
+	s := redistest.Start(t)
+	must(t, s.Client().ACLSetUser(t.Context(), "default", "-time").Err())
+	m := manager(t, connect(t, s), redlock.Config{OperationTimeout: 5 * time.Second})
+	_, err := m.NewMembership("group").Announce(t.Context(), "", time.Minute, false)
+	if err == nil || !strings.Contains(err.Error(), "shards need TIME") {
+		t.Errorf("error is %v", err)
+	}
+}

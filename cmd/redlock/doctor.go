@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,9 +19,13 @@ func newDoctorCommand(g *globals) *cobra.Command {
 		Short: "Check whether Redis is set up to keep leases",
 		Long: `Check whether Redis is set up to keep leases, and say how to fix each problem.
 
-It checks the configuration, latency and clock of every node. With a NAME it also checks
-whether the Redis user has the rights that candidates of this election need. It changes
-nothing. If it finds a problem, the exit code is 1. It also says which checks Redis refused.`,
+It checks the configuration, latency and clock of every node, and tries a lease. It says
+what a restart, an eviction or a failover can do to an election, and which setting prevents
+it: give it the --volatile and --replica-acks of your candidates. With a NAME it also checks
+whether the Redis user has the rights that candidates of this election need.
+
+It disturbs no election and leaves no key. If it finds a problem, the exit code is 1. It also
+says which checks Redis refused.`,
 		Example: `  redlock doctor --redis redis-a:6379 --redis redis-b:6379 --redis redis-c:6379
   redlock doctor nightly --user elector --password-file password -o json`,
 		Args:              cobra.MaximumNArgs(1),
@@ -71,12 +74,20 @@ func writeReport(w io.Writer, r doctor.Report) {
 	fmt.Fprintln(w)
 	switch {
 	case len(r.Findings) > 0:
-	case len(r.Notes) > 0:
+	case r.Incomplete:
 		fmt.Fprintln(w, "No findings, but not everything was checked.")
 	default:
 		fmt.Fprintln(w, "No findings.")
 	}
-	for _, text := range slices.Concat(r.Findings, r.Notes) {
+	writeList(w, r.Findings)
+	if len(r.Notes) > 0 {
+		fmt.Fprintln(w, "\nNotes:")
+		writeList(w, r.Notes)
+	}
+}
+
+func writeList(w io.Writer, texts []string) {
+	for _, text := range texts {
 		fmt.Fprint(w, line("- "+strings.Join(strings.Fields(text), " ")))
 	}
 }

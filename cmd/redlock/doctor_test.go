@@ -55,12 +55,54 @@ func TestDoctorSaysWhatItCouldNotCheck(t *testing.T) {
 		"+get", "+set", "+del", "+incr", "+pttl", "+pexpire", "+publish", "+eval", "+evalsha", "+subscribe", "+unsubscribe", "+ping").Err())
 	t.Setenv("REDLOCK_PASSWORD", "tulip")
 	out := succeed(t, "doctor", "job", "--redis", s.Addr(), "--user", "elector", "--timeout", "1m")
-	for _, want := range []string{"not everything was checked", "+info", "+config|get", "only for redlock run --once", "{/job}:last-run"} {
+	for _, want := range []string{"not everything was checked", "+info", "+config|get", "only for redlock run --once", "{/job}:last-run", "~{/job}:term", "~{/job}:timer"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("it does not say %q:\n%s", want, out)
 		}
 	}
 	if strings.Contains(out, "safe") {
 		t.Errorf("it says that leases are safe:\n%s", out)
+	}
+}
+
+func TestDoctorNamesTheFlagThatClosesARisk(t *testing.T) {
+	s := redistest.Start(t, redistest.WithArgs("--save", "3600 1"))
+	args := []string{"doctor", "--redis", s.Addr(), "--timeout", "1m", "--samples", "1"}
+	if code, out, _ := runLine(t, args...); code != exitFailure || !strings.Contains(out, "epochs can repeat") || !strings.Contains(out, "--volatile") {
+		t.Errorf("exit code %d:\n%s", code, out)
+	}
+	if out := succeed(t, append(args, "--volatile")...); !strings.Contains(out, "No findings.") {
+		t.Errorf("it says\n%s", out)
+	}
+	if keys := s.Client().Keys(t.Context(), "*").Val(); len(keys) > 0 {
+		t.Errorf("it has left %q", keys)
+	}
+}
+
+func TestDoctorTriesALeaseAndLeavesTheElectionAlone(t *testing.T) {
+	ctx, s := t.Context(), redistest.Start(t)
+	admin := s.Client()
+	check(t, admin.Set(ctx, "{/job}:lease", "held", 0).Err())
+	t.Setenv("REDLOCK_PASSWORD", "tulip")
+	args := []string{"doctor", "job", "--redis", s.Addr(), "--user", "ann", "--volatile", "--timeout", "1m", "--samples", "1"}
+	wantRefusal := func(remedy string) {
+		t.Helper()
+		if code, out, _ := runLine(t, args...); code != exitFailure || !strings.Contains(out, "refuses a lease") || !strings.Contains(out, remedy) {
+			t.Errorf("exit code %d, want %q in\n%s", code, remedy, out)
+		}
+	}
+	for _, keys := range []string{"~{/job}:lease", "~{/job}:*"} {
+		check(t, admin.ACLSetUser(ctx, "ann", "reset", "on", ">tulip", "allchannels", "+@all", "~{/job}:epoch", keys).Err())
+		succeed(t, args...)
+		for _, setting := range []string{"maxmemory", "min-replicas-to-write"} {
+			check(t, admin.ConfigSet(ctx, setting, "1").Err())
+			wantRefusal(setting + "\n")
+			check(t, admin.ConfigSet(ctx, setting, "0").Err())
+		}
+		check(t, admin.ACLSetUser(ctx, "ann", "-set").Err())
+		wantRefusal("+set")
+		if left := admin.Keys(ctx, "*").Val(); len(left) != 1 || admin.Get(ctx, "{/job}:lease").Val() != "held" {
+			t.Errorf("the lease has changed, or there are other keys: %q", left)
+		}
 	}
 }

@@ -2,7 +2,6 @@ package inspect
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -27,11 +26,9 @@ func describeFault(node int, addr string, err error) error {
 	return fmt.Errorf("redlock: node %d: %w", node, err)
 }
 
-// faults returns the faults of this server alone.
-func (s *server) faults(in *Inspection) (faults []error) {
-	fault := func(format string, args ...any) {
-		faults = append(faults, describeFault(s.node, s.addr, fmt.Errorf(format, args...)))
-	}
+// judge adds what concerns this server alone to v.
+func (s *server) judge(in *Inspection, v *Verdict) {
+	fault := func(format string, args ...any) { s.addTo(&v.Faults, format, args...) }
 	if s.err != nil {
 		fault("%w", s.err)
 	}
@@ -44,38 +41,13 @@ func (s *server) faults(in *Inspection) (faults []error) {
 	if s.info["role"] == "slave" {
 		fault("it is a replica of %s:%s: a lease needs the primary", s.info["master_host"], s.info["master_port"])
 	}
-	if v := s.info["redis_version"]; tooOld(v) {
-		fault("its version is %s: scripts need Redis %d.0 or later", v, oldestVersion)
+	if version := s.info["redis_version"]; tooOld(version) {
+		fault("its version is %s: scripts need Redis %d.0 or later", version, oldestVersion)
 	}
-	if limit, policy := s.info["maxmemory"], s.info["maxmemory_policy"]; policy != "" && policy != "noeviction" && limit != "" && limit != "0" {
-		fault("its maxmemory-policy is %s, with a maxmemory of %s bytes: it may evict leases; set noeviction", policy, limit)
-	}
-	if in.NeedsPersistence {
-		if err := s.persistenceFault(len(in.Nodes) > 1); err != nil {
-			fault("%w", err)
-		}
-	}
-	return faults
-}
-
-// persistenceFault returns an error if a restart of the server loses more than the mode allows.
-func (s *server) persistenceFault(isRedlock bool) error {
-	aof, known := s.info["aof_enabled"]
-	save, asked := s.config["save"]
-	fsync := s.config["appendfsync"]
-	switch {
-	case !known:
-		return nil
-	case aof == "0" && isRedlock:
-		return errors.New("its appendonly is no: after a restart it can grant leases and fencing tokens again that it has granted before; " +
-			"set appendonly yes and appendfsync always")
-	case aof == "0" && asked && save == "":
-		return errors.New("it has no persistence (appendonly no, no save): a restart forgets all leases and counters; " +
-			"set appendonly yes and appendfsync always")
-	case isRedlock && fsync != "" && fsync != "always":
-		return fmt.Errorf("its appendfsync is %s: a crash forgets what it has just acknowledged; set appendfsync always", fsync)
-	}
-	return nil
+	s.judgeEviction(in, v)
+	s.judgePersistence(in, v)
+	s.judgeReplication(in, v)
+	s.judgeClient(v)
 }
 
 // tooOld reports whether a version such as "7.0.15" is before the oldest supported one. It reports false for other texts.

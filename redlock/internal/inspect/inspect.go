@@ -16,7 +16,7 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// maxQuestions is the largest number of commands for one server, including one for the topology of a Cluster.
+// maxQuestions is the largest number of commands for one server, including one for the topology of a Cluster, without WAIT.
 const maxQuestions = 6
 
 // Inspection says which nodes to ask, and what their leases need.
@@ -27,21 +27,24 @@ type Inspection struct {
 	Logger  logr.Logger       // gets the questions that were refused
 
 	NeedsPersistence bool
+	Volatile         bool
+	ReplicaAcks      int
 }
 
-// Faults asks all nodes at once, and returns an error for each fault.
-func (in *Inspection) Faults(ctx context.Context) (faults []error) {
+// Judge asks all nodes at once.
+func (in *Inspection) Judge(ctx context.Context) (v Verdict) {
 	var servers []*server
 	for _, r := range in.inspectAll(ctx) {
 		servers = append(servers, r.servers...)
 		if r.err != nil {
-			faults = append(faults, describeFault(r.node, "", r.err))
+			v.Faults = append(v.Faults, describeFault(r.node, "", r.err))
 		}
 	}
 	for _, s := range servers {
-		faults = append(faults, s.faults(in)...)
+		s.judge(in, &v)
 	}
-	return slices.Concat(faults, dependentNodes(servers), clockFaults(servers))
+	v.Faults = slices.Concat(v.Faults, dependentNodes(servers), clockFaults(servers))
+	return v
 }
 
 // report is the answers of one node.
@@ -53,15 +56,19 @@ type report struct {
 
 // inspectAll returns a report for each node, at the timeout or the end of ctx at the latest.
 func (in *Inspection) inspectAll(ctx context.Context) []report {
+	within := maxQuestions * in.Timeout
+	if in.ReplicaAcks > 0 {
+		within += in.Timeout
+	}
 	all, reports := make([]report, len(in.Nodes)), make(chan report, len(in.Nodes))
 	for node := range all {
-		all[node] = report{node: node, err: transport.NoAnswer{Within: maxQuestions * in.Timeout}}
+		all[node] = report{node: node, err: transport.NoAnswer{Within: within}}
 		in.Spawn(func() {
 			servers, err := in.inspect(ctx, node)
 			reports <- report{node, servers, err}
 		})
 	}
-	bounded, cancel := context.WithTimeout(ctx, maxQuestions*in.Timeout)
+	bounded, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	for range all {
 		select {
@@ -86,6 +93,9 @@ type server struct {
 
 	scripts error // why scripts are forbidden, or nil
 	plain   bool  // the client does not support Clusters
+	wait    error // why WAIT is refused, if it is needed
+
+	sentinel *redis.Options // of a client that asks Sentinel, or nil
 }
 
 // clock is how far a server's clock is ahead of localTime, plus or minus the margin.
@@ -120,7 +130,12 @@ func (in *Inspection) inspect(ctx context.Context, node int) ([]*server, error) 
 		err = n.ForEachShard(ctx, each)
 	case transport.Processor:
 		s := in.inspectServer(ctx, node, n, "")
-		_, s.plain = n.(interface{ Options() *redis.Options })
+		if c, ok := n.(interface{ Options() *redis.Options }); ok {
+			s.plain = true
+			if o := c.Options(); o != nil && o.Addr == sentinelAddr {
+				s.sentinel = o
+			}
+		}
 		return []*server{s}, nil
 	default:
 		in.Logger.V(1).Info("Node not checked", "node", node, "reason", "the client has no Process")
@@ -141,6 +156,9 @@ func (in *Inspection) inspectServer(ctx context.Context, node int, c transport.P
 	}
 	if eval := redis.NewCmd(ctx, "EVAL", "return 1", 0); !put(eval) && transport.IsForbidden(eval.Err()) {
 		s.scripts = eval.Err() // other errors may come from a proxy, because there is no key
+	}
+	if wait := redis.NewCmd(ctx, "WAIT", 0, 1); in.ReplicaAcks > 0 && !put(wait) && s.err == nil {
+		s.wait = wait.Err()
 	}
 	setting := "save"
 	if s.info["aof_enabled"] == "1" {

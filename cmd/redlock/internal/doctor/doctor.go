@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -20,6 +21,13 @@ type Report struct {
 	Servers  []Server `json:"servers"`
 	Findings []string `json:"findings"` // what is wrong, and what to do about it
 	Notes    []string `json:"notes"`    // what could not be checked, and what only some programs need
+
+	Incomplete bool `json:"-"` // a note says what could not be checked
+}
+
+func (r *Report) noteUnchecked(notes ...string) {
+	r.Notes = append(r.Notes, notes...)
+	r.Incomplete = r.Incomplete || len(notes) > 0
 }
 
 // Server is one Redis server: a node, or a primary of a node that is a Cluster.
@@ -42,19 +50,24 @@ func (m Milliseconds) MarshalJSON() ([]byte, error) {
 func (m Milliseconds) String() string { return time.Duration(m).Round(10 * time.Microsecond).String() }
 
 // Examine checks every node, and measures its latency with a number of samples. With the keys of an election it also checks the rights
-// that its candidates need. It changes nothing. If ctx ends first, the Report is incomplete.
+// that its candidates need. It leaves no key. If ctx ends first, the Report is incomplete.
 func Examine(ctx context.Context, c *connect.Connection, keys *record.Keys, samples int) Report {
-	r := Report{Servers: []Server{}, Findings: verify(ctx, c), Notes: []string{}}
+	v, err := c.Manager.Inspect(ctx)
+	if err != nil {
+		v.Faults = []error{err}
+	}
+	// Risks are findings, because the command has no fence floor.
+	r := Report{Servers: []Server{}, Findings: describe(c, slices.Concat(v.Faults, v.Risks)), Notes: describe(c, v.Notes)}
 	var mu sync.Mutex
 	var group sync.WaitGroup
 	for _, n := range c.Nodes {
 		group.Go(func() {
-			_ = forEachServer(ctx, n, func(ctx context.Context, name string, client redis.Cmdable) error { // verify names the silent ones
+			_ = forEachServer(ctx, n, func(ctx context.Context, name string, client redis.Cmdable) error { // the verdict names the silent ones
 				s, ok := measure(ctx, name, client, samples)
 				refused := refusedQuestions(ctx, name, client)
 				mu.Lock()
 				defer mu.Unlock()
-				r.Notes = append(r.Notes, refused...)
+				r.noteUnchecked(refused...)
 				if ok {
 					r.Servers = append(r.Servers, s)
 					r.Findings = append(r.Findings, s.findings(c.Timeout)...)
@@ -63,10 +76,14 @@ func Examine(ctx context.Context, c *connect.Connection, keys *record.Keys, samp
 			})
 			if keys != nil {
 				missing := missingRights(ctx, n, neededRights(*keys))
+				forDelay := missingRights(ctx, n, rightsForDelay(*keys))
 				forJobs := missingRights(ctx, n, rightsForJobs(*keys))
 				mu.Lock()
 				defer mu.Unlock()
 				r.Findings = append(r.Findings, missing...)
+				for _, m := range forDelay {
+					r.Notes = append(r.Notes, "not every lease that Redis loses is noticed: "+m)
+				}
 				for _, m := range forJobs {
 					r.Notes = append(r.Notes, "only for redlock run --once: "+m)
 				}
@@ -74,30 +91,25 @@ func Examine(ctx context.Context, c *connect.Connection, keys *record.Keys, samp
 		})
 	}
 	group.Wait()
+	r.tryLease(ctx, c, keys)
 	return r
 }
 
-// verify returns the faults that Manager.Verify finds, with the names of the nodes.
-func verify(ctx context.Context, c *connect.Connection) []string {
-	findings := []string{}
-	err := c.Manager.Verify(ctx)
-	if err == nil {
-		return findings
-	}
-	faults := []error{err}
-	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		faults = joined.Unwrap()
-	}
-	for _, fault := range faults {
-		text := fault.Error()
+var flagNames = strings.NewReplacer("Config.Volatile", "--volatile (Config.Volatile)", "Config.ReplicaAcks", "--replica-acks (Config.ReplicaAcks)")
+
+// describe returns entries of a redlock.Verdict with the names of the nodes and of the flags.
+func describe(c *connect.Connection, entries []error) []string {
+	texts := []string{}
+	for _, entry := range entries {
+		text := flagNames.Replace(entry.Error())
 		for i, n := range c.Nodes {
 			if rest, ok := strings.CutPrefix(text, fmt.Sprintf("redlock: node %d", i)); ok {
 				text = n.Name + rest
 			}
 		}
-		findings = append(findings, text)
+		texts = append(texts, text)
 	}
-	return findings
+	return texts
 }
 
 // refusedQuestions returns a note for every question of Manager.Verify that the server refuses to answer, such as a managed one, or

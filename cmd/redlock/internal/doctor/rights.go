@@ -21,12 +21,22 @@ return missing`
 
 // neededRights returns the commands that candidates send, as docs/acl.md lists them.
 func neededRights(keys record.Keys) [][]string {
-	lease, epoch, channel := keys.Lease, keys.Epoch, strings.TrimSuffix(keys.Lease, ":lease")+":released"
+	lease, epoch, channel := keys.Lease, keys.Epoch, sibling(keys, "released")
 	return [][]string{
 		{"GET", lease}, {"SET", lease, "x"}, {"DEL", lease}, {"PTTL", lease}, {"PEXPIRE", lease, "1"},
 		{"GET", epoch}, {"SET", epoch, "1"}, {"INCR", epoch}, {"PTTL", epoch},
 		{"PUBLISH", channel, ""}, {"SUBSCRIBE", channel}, {"UNSUBSCRIBE", channel}, {"PING"},
 	}
+}
+
+// sibling returns another name in the slot of an election.
+func sibling(keys record.Keys, ending string) string {
+	return strings.TrimSuffix(keys.Lease, "lease") + ending
+}
+
+// rightsForDelay returns the commands without which candidates have only their own observations for the lock delay.
+func rightsForDelay(keys record.Keys) [][]string {
+	return [][]string{{"SET", sibling(keys, "term"), "x"}, {"SET", sibling(keys, "timer"), "x"}, {"INFO"}}
 }
 
 // rightsForJobs returns the commands that redlock run --once sends as well.

@@ -1,0 +1,78 @@
+package doctor
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/connect"
+	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// trialScript takes a free lease and releases it in one step, which no candidate can observe. A server that cannot write refuses
+// the SET even if the lease is held. The TTL removes the key if the user may not.
+const trialScript = `
+if redis.call('SET', KEYS[1], 'doctor', 'NX', 'PX', 1) and redis.call('GET', KEYS[1]) == 'doctor' then
+  redis.call('PTTL', KEYS[1])
+  redis.call('PEXPIRE', KEYS[1], 1)
+  redis.call('DEL', KEYS[1])
+end
+return 1`
+
+// tryLease tries a lease on each node, because a majority would hide one that refuses, and then through the Manager. keys may be nil.
+func (r *Report) tryLease(ctx context.Context, c *connect.Connection, keys *record.Keys) {
+	key := "redlock:doctor:" + rand.Text()
+	if keys != nil {
+		key = sibling(*keys, "doctor:"+rand.Text())
+	}
+	errs := make([]error, len(c.Nodes))
+	var group sync.WaitGroup
+	for i, n := range c.Nodes {
+		group.Go(func() { errs[i] = n.Client.Eval(ctx, trialScript, []string{key}).Err() })
+	}
+	group.Wait()
+	for i, n := range c.Nodes {
+		err := errs[i]
+		if redis.HasErrorPrefix(err, "NOPERM") {
+			if keys == nil {
+				r.noteUnchecked(n.Name + ": not checked: whether it grants a lease (give the NAME of an election whose keys the Redis user has)")
+				continue
+			}
+			err = n.Client.Eval(ctx, trialScript, []string{keys.Lease}).Err()
+		}
+		if errors.As(err, new(redis.Error)) { // the verdict names the silent ones
+			r.Findings = append(r.Findings, fmt.Sprintf("%s: it refuses a lease (%v): %s", n.Name, err, remedy(err)))
+		}
+	}
+	if errors.Join(errs...) != nil {
+		return
+	}
+	lock := c.Manager.NewLock(key, redlock.WithMetadata("redlock doctor"))
+	err := lock.TryLock(ctx)
+	if err == nil {
+		err = lock.Unlock(context.WithoutCancel(ctx))
+	}
+	if err != nil {
+		r.Findings = append(r.Findings, "a trial lease failed: "+flagNames.Replace(err.Error()))
+	}
+}
+
+// remedy says what to do about a refusal. Redis 6 has the code in the middle of a script's error.
+func remedy(err error) string {
+	switch text := err.Error(); {
+	case strings.Contains(text, "OOM "):
+		return "free memory, or raise maxmemory"
+	case strings.Contains(text, "NOREPLICAS "):
+		return "start its replicas, or lower min-replicas-to-write"
+	case strings.Contains(text, "MISCONF "):
+		return "see in its log why it cannot write to disk"
+	default:
+		return "it must be a primary, and the Redis user needs the key and +eval +get +set +pttl +pexpire +del"
+	}
+}

@@ -1,0 +1,137 @@
+package inspect
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// Verdict has the fields of redlock.Verdict.
+type Verdict struct{ Faults, Risks, Notes []error }
+
+const (
+	setDurable  = "set appendonly yes and appendfsync always, or Config.Volatile"
+	secondTerm  = "a process that has not seen the last term can become a second leader, and epochs can repeat"
+	epochRepeat = "gives an election no second leader, but epochs can repeat if no process remembers them and there is no fence floor"
+	needsRecord = "if the Redis user has +info and the keys that end in :term and :timer"
+)
+
+// addTo adds a statement about s to a list of a Verdict.
+func (s *server) addTo(list *[]error, format string, args ...any) {
+	*list = append(*list, describeFault(s.node, s.addr, fmt.Errorf(format, args...)))
+}
+
+// noteCovered notes a loss of data that only leases with a lock delay survive.
+func (s *server) noteCovered(v *Verdict, loss, by string) {
+	s.addTo(&v.Notes, "%s: %s covers this for elections, %s; a lock without WithLockDelay can get a second holder", loss, by, needsRecord)
+}
+
+func (s *server) judgeEviction(in *Inspection, v *Verdict) {
+	limit, policy := s.info["maxmemory"], s.info["maxmemory_policy"]
+	loss := fmt.Sprintf("its maxmemory-policy is %s, with a maxmemory of %s bytes, so it may evict leases", policy, limit)
+	switch {
+	case policy == "" || policy == "noeviction" || limit == "" || limit == "0":
+	case strings.HasPrefix(policy, "volatile-"): // the record and the counter have no TTL
+		s.noteCovered(v, loss, "the lock delay")
+	case in.Volatile:
+		s.noteCovered(v, loss, "Config.Volatile")
+	default:
+		s.addTo(&v.Faults, "%s and counters: %s; set noeviction, or Config.Volatile", loss, secondTerm)
+	}
+}
+
+func (s *server) judgePersistence(in *Inspection, v *Verdict) {
+	save, asked := s.config["save"]
+	noAOF, fsync := s.info["aof_enabled"] == "0", s.config["appendfsync"]
+	var loss string
+	switch {
+	case !in.NeedsPersistence:
+		return
+	case noAOF && asked && save == "":
+		loss = "it has no persistence (appendonly is no, save is empty), so it restarts empty"
+	case noAOF && asked:
+		loss = "its appendonly is no, so it restarts from an older snapshot"
+	case noAOF:
+		loss = "its appendonly is no, so it may restart empty"
+	case fsync != "" && fsync != "always":
+		loss = "its appendfsync is " + fsync + ", so a crash loses its last writes"
+	default:
+		return
+	}
+	switch {
+	case in.Volatile:
+		s.noteCovered(v, loss, "Config.Volatile")
+	case noAOF && asked && save == "":
+		s.addTo(&v.Faults, "%s: %s; %s", loss, secondTerm, setDurable)
+	case len(in.Nodes) > 1:
+		s.addTo(&v.Faults, "%s: it can grant leases and fencing tokens again that it has granted before; %s", loss, setDurable)
+	case noAOF && !asked:
+		s.addTo(&v.Risks, "%s: %s; %s", loss, secondTerm, setDurable)
+	default:
+		s.addTo(&v.Risks, "%s: that %s; %s", loss, epochRepeat, setDurable)
+	}
+}
+
+func (s *server) judgeReplication(in *Inspection, v *Verdict) {
+	if s.wait != nil {
+		s.addTo(&v.Faults, "it refuses WAIT, so it grants no lease while Config.ReplicaAcks is %d: allow +wait, or set 0: %w", in.ReplicaAcks, s.wait)
+	}
+	if s.info["role"] == "active-replica" {
+		s.addTo(&v.Faults, "its role is active-replica: each server of an active-active set-up grants the same lease; use a single primary")
+	}
+	replicas, err := strconv.Atoi(s.info["connected_slaves"])
+	if err != nil || s.info["role"] != "master" {
+		return
+	}
+	switch needed := (replicas + 1) / 2; { // a majority, with the primary
+	case in.ReplicaAcks > replicas:
+		s.addTo(&v.Faults, "Config.ReplicaAcks is %d, and its number of replicas is %d: it grants no lease; add replicas, or lower the setting",
+			in.ReplicaAcks, replicas)
+	case in.ReplicaAcks < needed:
+		list := &v.Risks // the replicas may be backups that nobody promotes
+		if s.sentinel != nil || s.info["cluster_enabled"] == "1" {
+			list = &v.Faults
+		}
+		s.addTo(list, "if it is cut off together with the leader and a replica is promoted, there are two leaders until the partition ends: "+
+			"Config.ReplicaAcks is %d; set it to %d", in.ReplicaAcks, needed)
+	}
+	const loss = "it has replicas, so a failover can lose its last writes"
+	if replicas > 0 && in.Volatile {
+		s.noteCovered(v, loss, "Config.Volatile")
+	} else if replicas > 0 {
+		s.addTo(&v.Risks, "%s: that %s; set Config.Volatile", loss, epochRepeat)
+	}
+}
+
+// sentinelAddr is the Options.Addr of every client from redis.NewFailoverClient.
+const sentinelAddr = "FailoverClient"
+
+// slowOptions returns the options that keep a Sentinel client waiting for a silent machine, each with a better value. go-redis has
+// normalised o: a timeout that is not positive is none, and a MaxRetries of -1 is 0.
+func slowOptions(o *redis.Options) (advice []string) {
+	if o.DialTimeout <= 0 || o.DialTimeout > time.Second {
+		advice = append(advice, fmt.Sprintf("DialTimeout is %v, set 1s", o.DialTimeout))
+	}
+	if o.ReadTimeout <= 0 || o.ReadTimeout > 500*time.Millisecond {
+		advice = append(advice, fmt.Sprintf("ReadTimeout is %v, set 500ms", max(o.ReadTimeout, 0)))
+	}
+	if o.MaxRetries > 0 {
+		advice = append(advice, fmt.Sprintf("MaxRetries is %d, set -1", o.MaxRetries))
+	}
+	if o.DialerRetries != 1 {
+		advice = append(advice, fmt.Sprintf("DialerRetries is %d, set 1", o.DialerRetries))
+	}
+	return advice
+}
+
+func (s *server) judgeClient(v *Verdict) {
+	if s.sentinel == nil {
+		return
+	}
+	if advice := slowOptions(s.sentinel); len(advice) > 0 {
+		s.addTo(&v.Notes, "its Sentinel client may find a new primary so late that a term ends: %s", strings.Join(advice, "; "))
+	}
+}
