@@ -1,0 +1,115 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"strconv"
+	"sync"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/spf13/cobra"
+
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/connect"
+	"github.com/ndyakov/go-redlock/internal/record"
+)
+
+// nodeCounter is the counter of epochs on one node. Its JSON names are part of the command's interface.
+type nodeCounter struct {
+	Node  string  `json:"node"`
+	Epoch *uint64 `json:"epoch,omitempty"` // nil with an Error
+	Error string  `json:"error,omitempty"`
+}
+
+func newEpochCommand(g *globals) *cobra.Command {
+	var o output
+	var floor uint64
+	cmd := &cobra.Command{
+		Use:   "epoch NAME",
+		Short: "Show or raise the counter of epochs on every node",
+		Long: `Show or raise the counter of an election's epochs on every node.
+
+If Redis has lost the counter, raise it to the highest epoch that your data has seen. The next
+term gets a higher one. A counter is never lowered, and a leader keeps its term and its epoch.
+The exit code is 0 only if it succeeds on every node; it is safe to repeat.`,
+		Example: `  redlock epoch nightly
+  redlock epoch nightly --raise 1200`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: g.completeName,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := o.validate(); err != nil {
+				return err
+			}
+			if floor >= math.MaxInt64 {
+				return usageError(fmt.Errorf("--raise is %d: it must be below %d, the highest epoch", floor, int64(math.MaxInt64)))
+			}
+			keys, err := record.NewKeys(g.namespace, args[0])
+			if err != nil {
+				return usageError(err)
+			}
+			c, err := g.open(cmd.Context())
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			counters, err := raiseCounters(cmd.Context(), c.Nodes, keys.Epoch, floor)
+			return errors.Join(err, o.write(cmd.OutOrStdout(), counters, func(w io.Writer, _ bool) { writeCounters(w, counters) }))
+		},
+	}
+	o.addTo(cmd)
+	cmd.Flags().Uint64Var(&floor, "raise", 0, "raise the counter to this `number` where it is lower")
+	return cmd
+}
+
+// raiseCounters returns an entry for each node, also with an error. A floor of 0 only reads.
+func raiseCounters(ctx context.Context, nodes []connect.Node, key string, floor uint64) ([]nodeCounter, error) {
+	counters, errs := make([]nodeCounter, len(nodes)), make([]error, len(nodes))
+	var group sync.WaitGroup
+	for i, n := range nodes {
+		group.Go(func() {
+			if epoch, err := raiseCounter(ctx, n, key, floor); err != nil {
+				counters[i], errs[i] = nodeCounter{Node: n.Name, Error: err.Error()}, fmt.Errorf("%s: %w", n.Name, err)
+			} else {
+				counters[i] = nodeCounter{Node: n.Name, Epoch: &epoch}
+			}
+		})
+	}
+	group.Wait()
+	return counters, errors.Join(errs...)
+}
+
+// raiseScript compares strings, because Lua's numbers are exact only up to 2^53. It returns "" for a value that is no counter.
+const raiseScript = `
+local last, floor = redis.call('GET', KEYS[1]) or '0', ARGV[1]
+if last ~= '0' and not string.match(last, '^[1-9]%d*$') then return '' end
+if #last > #floor or #last == #floor and last >= floor then return last end
+redis.call('SET', KEYS[1], floor)
+return floor`
+
+func raiseCounter(ctx context.Context, n connect.Node, key string, floor uint64) (uint64, error) {
+	text, err := n.Client.Eval(ctx, raiseScript, []string{key}, floor).Text()
+	if err != nil && !redis.HasErrorPrefix(err, "WRONGTYPE") {
+		if !errors.As(err, new(redis.Error)) {
+			err = exitError{err, exitUnreachable}
+		}
+		return 0, err
+	}
+	epoch, err := strconv.ParseUint(text, 10, 63)
+	if err != nil {
+		return 0, exitError{fmt.Errorf("%s is not a counter: use another name, or delete the key and use --raise", key), exitNoElection}
+	}
+	return epoch, nil
+}
+
+func writeCounters(w io.Writer, counters []nodeCounter) {
+	fmt.Fprintln(w, "NODE\tEPOCH")
+	for _, c := range counters {
+		if c.Epoch == nil {
+			fmt.Fprint(w, line(c.Node, "unknown"))
+		} else {
+			fmt.Fprint(w, line(c.Node, *c.Epoch))
+		}
+	}
+}
