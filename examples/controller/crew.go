@@ -28,7 +28,7 @@ type crew struct {
 // process is one replica.
 type process struct {
 	*demokit.Process
-	expected bool // to end: it was signalled
+	expected bool // to end: it was signalled, or loses its lease
 }
 
 func newCrew(o options) *crew {
@@ -144,7 +144,7 @@ func (c *crew) await(ctx context.Context, what string, happened func() bool) err
 	return nil
 }
 
-// expected reports whether a replica was signalled, and so may end.
+// expected reports whether a replica may end.
 func (c *crew) expected(name string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -152,14 +152,20 @@ func (c *crew) expected(name string) bool {
 	return p != nil && p.expected
 }
 
-// signal signals a replica, which is expected to end.
-func (c *crew) signal(name string, sig syscall.Signal) error {
+// expectEnd allows a replica to end, and returns its process, or nil.
+func (c *crew) expectEnd(name string) *process {
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	p := c.processes[name]
 	if p != nil {
 		p.expected = true
 	}
-	c.mu.Unlock()
+	return p
+}
+
+// signal signals a replica, which is expected to end.
+func (c *crew) signal(name string, sig syscall.Signal) error {
+	p := c.expectEnd(name)
 	if p == nil {
 		return fmt.Errorf("%s does not run", name)
 	}

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/alicebob/miniredis/v2"
+
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -22,22 +24,24 @@ type demo struct {
 	crew  *crew
 	began time.Time
 	step  int
+
+	embedded *miniredis.Miniredis // nil with --redis
 }
 
 func runDemo(ctx context.Context, o options) (err error) {
 	interrupted := ctx
 	where := o.redis
+	var embedded *miniredis.Miniredis
 	if o.redis == "" {
-		server, err := startEmbedded()
-		if err != nil {
+		if embedded, err = startEmbedded(); err != nil {
 			return err
 		}
-		defer server.Close()
-		o.redis, where = server.Addr(), "embedded in this process, "+server.Addr()
+		defer embedded.Close()
+		o.redis, where = embedded.Addr(), "embedded in this process, "+embedded.Addr()
 	}
 	o.name += "-" + strings.ToLower(rand.Text()[:8]) // runs on one Redis do not disturb each other
 
-	d := &demo{options: o, began: time.Now()}
+	d := &demo{options: o, began: time.Now(), embedded: embedded}
 	if d.redis, err = connect(o); err != nil {
 		return err
 	}
@@ -54,7 +58,7 @@ func runDemo(ctx context.Context, o options) (err error) {
 	if !o.once {
 		return d.watch(ctx)
 	}
-	ctx, cancel := context.WithTimeout(ctx, 40*time.Second+3*o.leaseDuration)
+	ctx, cancel := context.WithTimeout(ctx, 40*time.Second+4*o.leaseDuration)
 	defer cancel()
 	if err := d.runSteps(ctx); err != nil {
 		if interrupted.Err() != nil {
@@ -94,7 +98,11 @@ func (d *demo) runSteps(ctx context.Context) error {
 	if err := d.staleWrite(ctx, first, third); err != nil {
 		return err
 	}
-	d.beginStep("%s is stopped, and the keys of this run are removed.", third.replica)
+	last, err := d.loseData(ctx, third, first.replica)
+	if err != nil {
+		return err
+	}
+	d.beginStep("%s is stopped, and the keys of this run are removed.", last.replica)
 	if err := d.crew.stopAll(ctx); err != nil {
 		return err
 	}
@@ -248,7 +256,7 @@ func (d *demo) cleanUp() {
 
 // removeKeys removes the keys of this run.
 func (d *demo) removeKeys() error {
-	return d.redis.remove(context.Background(), d.key("lease"), d.key("epoch"), d.key("store"))
+	return d.redis.remove(context.Background(), d.key("lease"), d.key("epoch"), d.key("term"), d.key("timer"), d.key("store"))
 }
 
 func round(d time.Duration) time.Duration { return d.Round(time.Millisecond) }

@@ -57,6 +57,12 @@ func checkStory(t *testing.T, p *program, epochs [3]string) {
 	} else {
 		next(`Left out: the write under an old epoch\.`)
 	}
+	if strings.Contains(p.output(), "embedded in this process") {
+		next(`Redis loses all its data`)
+		next(leaders[0] + ` leads under epoch 4, \S+ after the loss`)
+	} else {
+		next(`Left out: the loss of all data\.`)
+	}
 	next(`All of it happened as it should`)
 	if n := len(p.pids()); n != 3 {
 		t.Errorf("%d replicas", n)

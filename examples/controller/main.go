@@ -1,5 +1,6 @@
 // Command controller is a controller-runtime manager whose leader election uses a Redis lease. Without flags it runs a demo: it
-// starts replicas as separate processes with an embedded Redis, stops one leader, kills another, and shows who leads.
+// starts replicas as separate processes with an embedded Redis, stops one leader, kills another, empties that Redis, and shows
+// who leads.
 package main
 
 import (
