@@ -34,9 +34,10 @@ type Connection struct {
 	Nodes   []Node
 	Timeout time.Duration // of one command of the Manager
 
-	patience time.Duration        // timeout of one other command
-	answered []bool               // by node: in the last NodeStates
-	embedded *miniredis.Miniredis // nil without --embedded
+	patience  time.Duration        // timeout of one other command
+	discovery time.Duration        // what a silent Sentinel adds to it; 0 without Sentinels
+	answered  []bool               // by node: in the last NodeStates
+	embedded  *miniredis.Miniredis // nil without --embedded
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -69,7 +70,15 @@ func (f *Flags) OpenWithoutPing(log logr.Logger) (*Connection, error) {
 	return c, nil
 }
 
-const dialTimeout = 3 * time.Second
+const (
+	dialTimeout = 3 * time.Second
+
+	// sentinelTimeout is the least time that a Sentinel, and the primary that it names, have for an answer.
+	sentinelTimeout = 500 * time.Millisecond
+
+	// maxIdleTime is below the idle timeouts of usual servers and load balancers.
+	maxIdleTime = 25 * time.Second
+)
 
 func (c *Connection) open(f *Flags, log logr.Logger) error {
 	if f.replicaAcks < 0 {
@@ -103,8 +112,7 @@ func (c *Connection) connect(f *Flags, log logr.Logger, addresses []address) err
 			return err
 		}
 		o.SentinelPassword = sentinelPassword
-		o.DialTimeout, o.ReadTimeout, o.ContextTimeoutEnabled = c.patience, c.patience, true
-		o.DialerRetries = 1 // so that a node that refuses connections fails at once
+		c.setTimeouts(o)
 		client := redis.NewUniversalClient(o)
 		c.Nodes = append(c.Nodes, Node{Name: a.String(), Client: client})
 		nodes[i] = client
@@ -116,6 +124,22 @@ func (c *Connection) connect(f *Flags, log logr.Logger, addresses []address) err
 		return fmt.Errorf("--redis: %w", err)
 	}
 	return nil
+}
+
+// setTimeouts sets how long a client waits, and how often it tries.
+func (c *Connection) setTimeouts(o *redis.UniversalOptions) {
+	o.DialTimeout, o.ReadTimeout, o.ContextTimeoutEnabled = c.patience, c.patience, true
+	o.DialerRetries = 1 // so that a node that refuses connections fails at once
+	if o.TLSConfig != nil {
+		o.ConnMaxIdleTime = maxIdleTime // with TLS, the pool does not see that a connection is closed
+	}
+	if o.MasterName != "" {
+		// A dial asks all Sentinels and waits for the slowest, so a silent one must fail well before the dial does.
+		o.ReadTimeout, o.MaxRetries = max(sentinelTimeout, c.Timeout), -1
+		o.DialTimeout = 2 * o.ReadTimeout
+		o.Dialer = redis.NewDialer(&redis.Options{DialTimeout: o.ReadTimeout, TLSConfig: o.TLSConfig})
+		c.discovery = o.ReadTimeout
+	}
 }
 
 func (c *Connection) startEmbedded(log logr.Logger) error {

@@ -16,7 +16,7 @@ func OnMajority[T any](ctx context.Context, c *Connection, do func(context.Conte
 	answers := make(chan answer, len(c.Nodes))
 	for _, n := range c.Nodes {
 		c.group.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, c.patience)
+			ctx, cancel := context.WithTimeout(ctx, c.patience+c.discovery)
 			defer cancel()
 			result, err := do(ctx, n)
 			if err != nil {

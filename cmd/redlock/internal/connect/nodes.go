@@ -81,7 +81,7 @@ func (c *Connection) forEachNode(ctx context.Context, f func(ctx context.Context
 }
 
 // nodeTimeout is how long a node may take to answer, including the connection.
-func (c *Connection) nodeTimeout() time.Duration { return max(time.Second, c.Timeout) }
+func (c *Connection) nodeTimeout() time.Duration { return max(time.Second, c.Timeout) + c.discovery }
 
 // exchangeNotes stores on n which nodes are silent, and returns the states with the earlier notes on n. Without the right to do
 // so, it returns the states unchanged. If forget is set, it deletes the notes of nodes that answer.
