@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests with other servers. PARTS chooses among these, and arguments go to `go test`:
 #   packages   the tests of leases and elections, with Redis 8 and Valkey 8.1
-#   failovers  test/servers (TLS, Cluster, Sentinel, Redlock) and test/clients, with both and the redis-server on the PATH
+#   failovers  test/servers (TLS, Cluster, Sentinel, HAProxy, Redlock) and test/clients, with both and the redis-server on the PATH
 set -euo pipefail
 cd "$(dirname "$0")/.."
 GO=${GO:-go}
@@ -33,6 +33,7 @@ packages() {
 }
 
 failovers() {
+	hack/ensure.sh haproxy haproxy
 	set -- -tags servers -race -parallel 6 -p 1 "$@" ./test/servers ./test/clients
 	on "" "$@"
 	REDIS_SERVER=$redis on "Redis 8" "$@"

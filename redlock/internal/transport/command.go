@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -34,6 +35,10 @@ type Command struct {
 	mu        sync.Mutex
 	sent      time.Time // zero: not sent yet, or to be sent again
 	withdrawn bool      // it will never be sent
+
+	// The sender's, for closed connections. They fill the padding behind withdrawn.
+	resends, maxResends uint8
+	argsRead            atomic.Bool
 }
 
 // Handler gets the reply to a command. OnReply is called once: with the answer, with an error, or with errNotSent

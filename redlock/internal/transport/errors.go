@@ -183,6 +183,11 @@ func IsUnavailable(err error) bool {
 	}, func(code string) bool { return hasCode(err, code) })
 }
 
+// isDemoted reports whether err is what a former primary says to a write. Redis 6 puts the code of a script's error into the text.
+func isDemoted(err error) bool {
+	return IsReply(err) && (strings.Contains(err.Error(), "NOREPLICAS ") || strings.Contains(err.Error(), "READONLY "))
+}
+
 // IsNoPermission reports whether the user may not send the command, or not with its keys.
 func IsNoPermission(err error) bool { return hasCode(err, "NOPERM") }
 

@@ -44,17 +44,17 @@ func (s *sender) execute(commands []*Command) {
 		}
 		return
 	}
-	pipe := pipelineOf(ctx, p, commands)
+	pipe := s.pipelineOf(ctx, p, commands)
 	_, err := pipe.Exec(ctx)
 	for _, c := range commands {
 		s.complete(c, err)
 	}
 }
 
-func pipelineOf(ctx context.Context, p pipeliner, commands []*Command) redis.Pipeliner {
+func (s *sender) pipelineOf(ctx context.Context, p pipeliner, commands []*Command) redis.Pipeliner {
 	pipe := p.Pipeline()
 	for _, c := range commands {
-		_ = pipe.Process(ctx, noRetry{c.cmd})
+		_ = pipe.Process(ctx, s.forClient(c))
 		if c.ttl != nil {
 			_ = pipe.Process(ctx, noRetry{c.ttl})
 		}
@@ -71,7 +71,7 @@ func (s *sender) executeOne(ctx context.Context, node Processor, c *Command) {
 		s.deliver(c, v, err)
 		return
 	}
-	err := node.Process(ctx, noRetry{c.cmd})
+	err := node.Process(ctx, s.forClient(c))
 	if c.ttl != nil && errors.Is(c.cmd.Err(), redis.Nil) {
 		_ = node.Process(ctx, noRetry{c.ttl})
 	}
@@ -79,7 +79,7 @@ func (s *sender) executeOne(ctx context.Context, node Processor, c *Command) {
 }
 
 // complete passes on the reply to c, or sends c again: a script that the server does not know, in full; a read whose
-// connection broke, over another one. The error is that of the whole batch.
+// connection broke, or a command that was not written, over another connection. The error is that of the whole batch.
 func (s *sender) complete(c *Command, batchErr error) {
 	v, err := c.cmd.Result()
 	if err == nil && v == nil {
@@ -88,6 +88,8 @@ func (s *sender) complete(c *Command, batchErr error) {
 	switch {
 	case c.script != nil && hasCode(err, "NOSCRIPT"):
 		c.cmd, c.script = evalCommand(c.script, c.cmd), nil
+	case s.metClosedConnection(c, err) && s.takeResend(c):
+		c.cmd.SetErr(nil)
 	case c.Retryable && isBrokenConnection(err):
 		c.Retryable = false
 		c.cmd = redis.NewCmd(c.Ctx, c.cmd.Args()...)
@@ -121,6 +123,9 @@ func (s *sender) deliver(c *Command, v any, err error) {
 		if _, ok := s.client.(clusterClient); ok && hasCode(err, "MOVED") {
 			err = errRedirected
 			s.onNoAnswer()
+		}
+		if isDemoted(err) {
+			s.discardIdle()
 		}
 		err = withoutToken(err, c.secret)
 	}

@@ -110,7 +110,7 @@ func (n *Node) newSender() *sender {
 	case *redis.AutoPipeliner:
 		s.clientBatches, s.capacity, s.maxBatch = true, maxInFlightUnbatched, 1
 	case *redis.Client:
-		s.capacity = batchesOver(c)
+		s.capacity, s.pooled = batchesOver(c), c
 	}
 	s.sendBatchesFunc = s.sendBatches
 	context.AfterFunc(n.Closing, s.endIdle)
@@ -126,7 +126,7 @@ func (n *Node) senderTo(primary *redis.Client) *sender {
 			n.senders = make(map[*redis.Client]*sender)
 		}
 		s = n.newSender()
-		s.capacity, s.primary = batchesOver(primary), primary
+		s.capacity, s.primary, s.pooled = batchesOver(primary), primary, primary
 		n.senders[primary] = s
 	}
 	return s

@@ -41,7 +41,7 @@ func (s *sender) executeAndWait(ctx context.Context, commands []*Command) {
 		return
 	}
 	within := s.Timeout / 2
-	pipe, wait := pipelineOf(ctx, p, commands), redis.NewCmd(ctx, "WAIT", s.ReplicaAcks, max(within.Milliseconds(), 1))
+	pipe, wait := s.pipelineOf(ctx, p, commands), redis.NewCmd(ctx, "WAIT", s.ReplicaAcks, max(within.Milliseconds(), 1))
 	_ = pipe.Process(ctx, noRetry{wait})
 	_, batchErr := pipe.Exec(ctx)
 	n, err := wait.Int()
@@ -49,6 +49,9 @@ func (s *sender) executeAndWait(ctx context.Context, commands []*Command) {
 		err = Uncertain(fmt.Errorf("WAIT, which Config.ReplicaAcks needs, failed: %w", err))
 	} else if n < s.ReplicaAcks {
 		err = fmt.Errorf("%d replicas confirmed it within %v, and Config.ReplicaAcks is %d", n, within, s.ReplicaAcks)
+		if n == 0 {
+			s.discardIdle()
+		}
 	}
 	for _, c := range commands {
 		c.unconfirmed = err

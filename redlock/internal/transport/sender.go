@@ -48,6 +48,7 @@ const (
 type sender struct {
 	*Node
 	primary       *redis.Client // of a Cluster; nil if it is unknown, and for other nodes
+	pooled        *redis.Client // whose connections the commands use; nil if it is unknown
 	capacity      int           // batches in flight
 	maxBatch      int           // commands in a batch
 	maxSpacing    time.Duration // between the starts of two batches, while fewer than capacity are in flight
@@ -55,6 +56,8 @@ type sender struct {
 
 	answering atomic.Bool // the node answered the last command
 	batching  atomic.Bool // the last batch had more than one command
+
+	discarded atomic.Pointer[time.Time] // when discardIdle last ran
 
 	sendBatchesFunc func() // sendBatches, as a value
 
