@@ -107,7 +107,8 @@ func run(ctx context.Context, g *globals, o runOptions, name string, args []stri
 	if r.noWait {
 		patience := max(2*config.RetryPeriod, 4*r.redis.Timeout)
 		defer time.AfterFunc(patience, func() {
-			for r.elector.Delayed() && candidacy.Err() == nil { // otherwise no machine would run the job after a restart of Redis
+			for delayed := r.elector.Delayed(); delayed && candidacy.Err() == nil; { // otherwise no machine would run the job after a restart of Redis
+				delayed = r.elector.Delayed() // before the sleep, so that the attempt after the delay has its time
 				backoff.Sleep(candidacy, patience)
 			}
 			if candidacy.Err() != nil {
