@@ -95,6 +95,9 @@ func TestDoctorTriesALeaseAndLeavesTheElectionAlone(t *testing.T) {
 		check(t, admin.ACLSetUser(ctx, "ann", "reset", "on", ">tulip", "allchannels", "+@all", "~{/job}:epoch", keys).Err())
 		succeed(t, args...)
 		for _, setting := range []string{"maxmemory", "min-replicas-to-write"} {
+			if setting != "maxmemory" && strings.HasPrefix(s.Description(), "Redis 6.") {
+				continue // it lets scripts write without replicas
+			}
 			check(t, admin.ConfigSet(ctx, setting, "1").Err())
 			wantRefusal(setting + "\n")
 			check(t, admin.ConfigSet(ctx, setting, "0").Err())
@@ -104,5 +107,16 @@ func TestDoctorTriesALeaseAndLeavesTheElectionAlone(t *testing.T) {
 		if left := admin.Keys(ctx, "*").Val(); len(left) != 1 || admin.Get(ctx, "{/job}:lease").Val() != "held" {
 			t.Errorf("the lease has changed, or there are other keys: %q", left)
 		}
+	}
+}
+
+func TestDoctorRemovesALeaseThatNoReplicaConfirms(t *testing.T) {
+	s := redistest.Start(t)
+	code, out, _ := runLine(t, "doctor", "--redis", s.Addr(), "--volatile", "--replica-acks", "1", "--timeout", "3s", "--samples", "1")
+	if code != exitFailure || !strings.Contains(out, "a trial lease failed") {
+		t.Errorf("exit code %d:\n%s", code, out)
+	}
+	if keys := s.Client().Keys(t.Context(), "*").Val(); len(keys) > 0 {
+		t.Errorf("it has left %q", keys)
 	}
 }

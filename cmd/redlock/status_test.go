@@ -18,7 +18,7 @@ func succeed(t *testing.T, args ...string) string {
 	t.Helper()
 	code, stdout, stderr := runLine(t, args...)
 	if code != 0 || stderr != "" {
-		t.Fatalf("%q: exit code %d: %s", args, code, stderr)
+		t.Fatalf("%q: exit code %d: %s%s", args, code, stderr, stdout)
 	}
 	return stdout
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/connect"
 	"github.com/ndyakov/go-redlock/internal/record"
-	"github.com/ndyakov/go-redlock/redlock"
 )
 
 // trialScript takes a free lease and releases it in one step, which no candidate can observe. A server that cannot write refuses
@@ -53,13 +52,14 @@ func (r *Report) tryLease(ctx context.Context, c *connect.Connection, keys *reco
 	if errors.Join(errs...) != nil {
 		return
 	}
-	lock := c.Manager.NewLock(key, redlock.WithMetadata("redlock doctor"))
-	err := lock.TryLock(ctx)
-	if err == nil {
-		err = lock.Unlock(context.WithoutCancel(ctx))
-	}
-	if err != nil {
+	lock := c.Manager.NewLock(key) // a plain SET: Redis 6 exempts scripts from min-replicas-to-write
+	if err := lock.TryLock(ctx); err != nil {
 		r.Findings = append(r.Findings, "a trial lease failed: "+flagNames.Replace(err.Error()))
+		return
+	}
+	_ = lock.Unlock(ctx) // it fails for a node that is merely slower than the majority, and does not wait for that one
+	for _, n := range c.Nodes {
+		_ = n.Client.Del(ctx, key).Err() // the key also expires
 	}
 }
 
