@@ -42,11 +42,18 @@ func fillPools(t *testing.T, client *redis.Client) {
 func TestClosedIdleTLSConnectionsCostNoOperation(t *testing.T) {
 	t.Parallel()
 	s := redistest.Start(t, redistest.WithTLS(redistest.NewCertificates(t)))
-	var managers []*redlock.Manager
+	var locksByClient [][]*redlock.Lock
 	for _, o := range []*redis.Options{{}, {MaxRetries: -1}, {Protocol: 2, ConnMaxIdleTime: 3 * time.Second}} {
 		o.Addr, o.TLSConfig = s.Addr(), s.TLS()
 		client := redis.NewClient(o)
-		managers = append(managers, patientManager(t, client))
+		m, locks := patientManager(t, client), make([]*redlock.Lock, 20)
+		for i := range locks {
+			locks[i] = m.NewLock(redistest.Key(t))
+			if err := locks[i].TryLock(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		locksByClient = append(locksByClient, locks)
 		fillPools(t, client)
 	}
 	// The server closes them as after its timeout, which on a busy machine could also hit a connection in use.
@@ -54,18 +61,16 @@ func TestClosedIdleTLSConnectionsCostNoOperation(t *testing.T) {
 		t.Fatal(err)
 	}
 	time.Sleep(6 * time.Second) // go-redis trusts a connection for 5s
-	for i, m := range managers {
-		acquire := func() {
-			key := redistest.Key(t)
-			l := m.NewLock(key, redlock.WithQuorumFencing(key+"-fence"))
-			if err := l.TryLock(t.Context()); err != nil || l.FencingToken() != 1 {
-				t.Errorf("client %d: token %d, %v", i, l.FencingToken(), err)
+	for i, locks := range locksByClient {
+		extend := func(l *redlock.Lock) {
+			if err := l.Extend(t.Context(), 10*time.Minute); err != nil {
+				t.Errorf("client %d: %v", i, err)
 			}
 		}
-		acquire() // alone
+		extend(locks[0]) // alone, and then in pipelines
 		var group sync.WaitGroup
-		for range 20 {
-			group.Go(acquire)
+		for _, l := range locks {
+			group.Go(func() { extend(l) })
 		}
 		group.Wait()
 	}
