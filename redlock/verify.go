@@ -18,7 +18,6 @@ import (
 //   - without Config.Volatile: no persistence; for Redlock also anything but appendonly with appendfsync always. With
 //     Config.RestartGuard this is a fault only after NewLock was called with fencing tokens, because the guard makes up for lost
 //     leases, not for lost counters;
-//   - Sentinel or a Cluster with replicas, if the primary and Config.ReplicaAcks replicas are no majority;
 //   - with Config.ReplicaAcks: too few replicas, or no WAIT;
 //   - a clock that differs from the others by more than a second;
 //   - a version before Redis 6.0;
@@ -52,7 +51,7 @@ type Verdict struct {
 	Faults []error
 
 	// Risks endanger an election unless something that the Manager cannot see prevents it: epochs that repeat after a rollback
-	// without a fence floor, or a second primary if somebody promotes a replica.
+	// without a fence floor, or a second primary if a replica is promoted and Config.ReplicaAcks is too low.
 	Risks []error
 
 	// Notes are losses of data that elections survive and locks without WithLockDelay do not, and options that slow a failover.

@@ -2,6 +2,7 @@ package redlock_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -368,7 +369,9 @@ func TestInspectJudgesASentinelClient(t *testing.T) {
 	c := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: d.Name(), SentinelAddrs: d.Addrs()})
 	t.Cleanup(func() { _ = c.Close() })
 	cfg := redlock.Config{Volatile: true, OperationTimeout: 5 * time.Second}
-	wantFaults(t, manager(t, []redlock.Node{c}, cfg).Verify(t.Context()), []string{"cut off", "set it to 1"})
+	open, err := manager(t, []redlock.Node{c}, cfg).Inspect(t.Context())
+	must(t, errors.Join(append(open.Faults, err)...))
+	wantFaults(t, errors.Join(open.Risks...), []string{"cut off", "set it to 1"})
 	cfg.ReplicaAcks = 1
 	v, err := manager(t, []redlock.Node{c}, cfg).Inspect(t.Context())
 	if err != nil || len(v.Faults)+len(v.Risks) > 0 || !strings.Contains(fmt.Sprint(v.Notes), "MaxRetries is 3, set -1") {

@@ -90,12 +90,8 @@ func (s *server) judgeReplication(in *Inspection, v *Verdict) {
 	case in.ReplicaAcks > replicas:
 		s.addTo(&v.Faults, "Config.ReplicaAcks is %d, and its number of replicas is %d: it grants no lease; add replicas, or lower the setting",
 			in.ReplicaAcks, replicas)
-	case in.ReplicaAcks < needed:
-		list := &v.Risks // the replicas may be backups that nobody promotes
-		if s.sentinel != nil || s.info["cluster_enabled"] == "1" {
-			list = &v.Faults
-		}
-		s.addTo(list, "if it is cut off together with the leader and a replica is promoted, there are two leaders until the partition ends: "+
+	case in.ReplicaAcks < needed: // no fault: with one replica, availability may matter more
+		s.addTo(&v.Risks, "if it is cut off together with the leader and a replica is promoted, there are two leaders until the partition ends: "+
 			"Config.ReplicaAcks is %d; set it to %d", in.ReplicaAcks, needed)
 	}
 	const loss = "it has replicas, so a failover can lose its last writes"

@@ -18,7 +18,7 @@ func TestReplicationIsJudgedByTheSettings(t *testing.T) {
 		{"connected_slaves:0", Inspection{}, "", ""},
 		{"role:active-replica", Inspection{Volatile: true}, "active-active", ""},
 		{"connected_slaves:1", Inspection{Volatile: true}, "", "set it to 1"},
-		{"connected_slaves:1\ncluster_enabled:1", Inspection{Volatile: true}, "set it to 1", ""},
+		{"connected_slaves:1\ncluster_enabled:1", Inspection{Volatile: true}, "", "set it to 1"},
 		{"connected_slaves:2", Inspection{ReplicaAcks: 1}, "", "epochs can repeat"},
 		{"connected_slaves:2", Inspection{ReplicaAcks: 1, Volatile: true}, "", ""},
 		{"connected_slaves:3", Inspection{ReplicaAcks: 1, Volatile: true}, "", "set it to 2"},
