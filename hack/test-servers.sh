@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tests with other servers. PARTS chooses among these, and arguments go to `go test`:
 #   packages   the tests of leases and elections, with Redis 8 and Valkey 8.1
+#   oldest     the lock delay, ReplicaAcks and the Redis user with Redis 6.2: REDIS_62_SERVER, or from conda-forge with micromamba
 #   failovers  test/servers (TLS, Cluster, Sentinel, HAProxy, Redlock) and test/clients, with both and the redis-server on the PATH
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -32,6 +33,14 @@ packages() {
 	VALKEY_SERVER=$valkey on "Valkey 8" -run "^($tests)\$" "$@" # only those that start a server
 }
 
+oldest() {
+	local dir=${XDG_CACHE_HOME:-$HOME/.cache}/go-redlock/servers/redis-6.2
+	local server=${REDIS_62_SERVER:-$dir/bin/redis-server}
+	[ -x "$server" ] || micromamba create -qy -p "$dir" -c conda-forge redis-server=6.2 >&2
+	REDIS_SERVER=$server on "Redis 6.2" -tags long "$@" ./redlock ./test/acl \
+		-run 'Integration|Snapshot|WithoutTheRecord|FullServer|HoldsOff|ReplicaAcks|MayNotCall|DocumentedUser|UserOfShards'
+}
+
 failovers() {
 	hack/ensure.sh haproxy haproxy
 	set -- -tags servers -race -parallel 6 -p 1 "$@" ./test/servers ./test/clients
@@ -42,7 +51,7 @@ failovers() {
 
 for part in ${PARTS:-packages failovers}; do
 	case $part in
-	packages | failovers) "$part" "$@" ;;
-	*) echo "PARTS has $part: want packages or failovers" >&2; exit 1 ;;
+	packages | oldest | failovers) "$part" "$@" ;;
+	*) echo "PARTS has $part: want packages, oldest or failovers" >&2; exit 1 ;;
 	esac
 done
