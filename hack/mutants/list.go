@@ -81,7 +81,7 @@ var mutants = []mutant{
 
 	// Exclusion: the lock delay.
 	{"a renewal leaves the timer behind", "redlock.TestLeaseThatVanishedIsNotFree", scripts + "renew.lua", []string{
-		"if KEYS[2] and",
+		"if ARGV[3] and",
 		"if false and"}},
 	{"a missing timer is no evidence", "redlock.TestLeaseThatVanishedIsNotFree", scripts + "delay.lua", []string{
 		"state == 'open' and not timer",

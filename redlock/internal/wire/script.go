@@ -20,7 +20,7 @@ var (
 	Acquire  = load("8f61d0d8595f60a65da9917fd91a096fef8e50da", "counter", "acquire")
 	Propose  = load("b65bfa818549598ef0c7fc787b0f59ca2e2a1183", "counter", "propose")
 	Agree    = load("a01e8846eced761cb836261b98eaee1bf5e27f2b", "counter", "agree")
-	Renew    = load("b97c80c85bfa7a10ea74cab2fd1c179caf8e0e62", "renew")
+	Renew    = load("19aa9400ea9ac1b1bf3d84a78382eaf58975b418", "renew")
 	Release  = load("6a642e45cf0000336ad9d8fde0a79062cb73e030", "release")
 	Metadata = load("7e04d6dbee2ed26b12f585b4a24b0ec7e3dcb4e9", "metadata")
 	Request  = load("c67f8e83033f2620d841b2e8aa0fe3ae986d7871", "request")

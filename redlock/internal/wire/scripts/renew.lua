@@ -5,7 +5,7 @@
 local held = redis.pcall('GET', KEYS[1])
 if type(held) == 'table' then return held end
 if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end
-if KEYS[2] and redis.call('PEXPIRE', KEYS[2], ARGV[3]) == 0 then redis.pcall('SET', KEYS[2], ARGV[1], 'PX', ARGV[3]) end
+if ARGV[3] and redis.call('PEXPIRE', KEYS[2], ARGV[3]) == 0 then redis.pcall('SET', KEYS[2], ARGV[1], 'PX', ARGV[3]) end
 local prolonged = redis.call('PEXPIRE', KEYS[1], ARGV[2])
 if prolonged == 1 and string.sub(held, 41, 41) == '!' then return 2 end
 return prolonged
