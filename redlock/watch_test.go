@@ -91,7 +91,7 @@ func TestRenewDeadlineIsKept(t *testing.T) {
 func TestWaitersForNodesThatRefuseToWriteDoNotWakeThemselves(t *testing.T) {
 	s := newSite(t, 3)
 	for _, srv := range s.servers[1:] {
-		must(t, srv.Client().ConfigSet(t.Context(), "min-replicas-to-write", "1").Err())
+		must(t, srv.Client().ConfigSet(t.Context(), "maxmemory", "1").Err())
 	}
 	m := s.manager(t, redlock.Config{})
 	w := m.Watch("k")
