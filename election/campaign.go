@@ -33,7 +33,8 @@ func (e *Elector) campaign(ctx context.Context, w *redlock.Watch) (*term, error)
 			held, wait, err = e.readHolder(ctx)
 		}
 		begin := time.Now()
-		if err == nil && !held {
+		tries := err == nil && !held
+		if tries {
 			t, err = e.tryAcquire(ctx)
 		}
 		switch {
@@ -49,6 +50,11 @@ func (e *Elector) campaign(ctx context.Context, w *redlock.Watch) (*term, error)
 		case errors.As(err, &q) && q.Split() && collisions < maxSplits:
 			// Not w.Wait: the releases of the other candidates would wake all at once.
 			backoff.Sleep(ctx, collisions.Next(time.Since(begin), e.cfg.RetryPeriod))
+			released = false
+			continue
+		case tries && e.failure != nil: // not w.Wait: the release of this very attempt may wake it
+			e.noteResult(ctx, err)
+			backoff.Sleep(ctx, jittered(e.cfg.RetryPeriod))
 			released = false
 			continue
 		default:
