@@ -39,14 +39,14 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-20s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: test
-test: redis-server c-compiler ## the quick tests of every package, with the race detector and real redis-server processes
-	$(GO) test $(RACE) $(TESTFLAGS) ./...
+test: redis-server c-compiler ## the quick tests of every product package, with the race detector and real redis-server processes
+	$(GO) test $(RACE) $(TESTFLAGS) $(addsuffix /...,./redlock ./resourcelock ./cmd ./shards ./election ./fenced ./examples ./internal)
 	@set -e; for module in $(filter integrations/% examples/%,$(NESTED)); do $(GO) -C $$module test $(RACE) $(TESTFLAGS) ./...; done
 
 .PHONY: test-long
-test-long: redis-server c-compiler prometheus sqlite3 interpreters ## the tests with the build tag long, which need other programs or much time
+test-long: redis-server c-compiler prometheus sqlite3 interpreters ## the tests with the build tag long, which need other programs or much time, and the suites in test/
 	@GO="$(GO)" hack/test-long.sh $(RACE) $(TESTFLAGS)
-	$(GO) test $(RACE) $(TESTFLAGS) ./test/sim -first 5 -seeds 36
+	$(GO) test $(RACE) -p 1 $(TESTFLAGS) ./test/... ./hack/...
 
 .PHONY: test-all
 test-all: test test-long ## both

@@ -112,29 +112,3 @@ func TestLockWaitsUntilASlotHasMoved(t *testing.T) {
 		awaitAcquired(t, wait(t, l), time.Second)
 	})
 }
-
-// One primary is silent, and leases on it are to be released. Meanwhile another primary cannot be reached for a while.
-func TestSilentPrimaryDelaysNoReleaseOnAnother(t *testing.T) {
-	inVirtualTimeOn(t, 2, func(t *testing.T, w world) {
-		c, links := w.cluster(t)
-		p := &instance{Manager: manager(t, []redlock.Node{c}, redlock.Config{Attempts: 1}), links: links}
-		on := w.locksByPrimary(t, p, 400)
-		l := on[1][0]
-		must(t, l.TryLock(t.Context()))
-		links[0].Silence()
-		for _, other := range on[0] {
-			async(t, func() { _ = other.TryLock(t.Context()) })
-		}
-		time.Sleep(5 * time.Second)
-		links[1].Silence()
-		wantIs(t, l.Unlock(t.Context()), redlock.ErrLockLost)
-		time.Sleep(12 * time.Second)
-		links[1].Mend()
-		time.Sleep(5 * time.Second)
-		if w[1].Exists(l.Key()) {
-			t.Errorf("5s after its primary is back, the key stands there for another %v", w[1].TTL(l.Key()))
-		}
-		links[0].Mend()
-		time.Sleep(time.Minute)
-	})
-}

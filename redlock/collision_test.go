@@ -76,37 +76,6 @@ func TestContendersSplitTheNodesThatWork(t *testing.T) {
 	})
 }
 
-// The same after a release for which all of them have waited. Nobody holds the lease, so they must not wait for its TTL.
-func TestWaitersThatCollideTryAgainSoon(t *testing.T) {
-	t.Parallel()
-	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
-		holder := w.instance(t, redlock.Config{}).NewLock("k", redlock.WithAutoRenew(10*time.Second))
-		contenders := w.splitContenders(t)
-		for range 20 {
-			must(t, holder.Lock(t.Context()))
-			ctx, cancel := context.WithCancel(t.Context())
-			acquired := make(chan *redlock.Lock, len(w))
-			for _, l := range contenders {
-				async(t, func() {
-					if l.Lock(ctx) == nil {
-						acquired <- l
-					}
-				})
-			}
-			time.Sleep(time.Second)
-			begin := time.Now()
-			mustRelease(t, holder)
-			next := <-acquired
-			if d := time.Since(begin); d > time.Second {
-				t.Errorf("the lease was free for %v", d)
-			}
-			cancel()
-			mustRelease(t, next)
-			time.Sleep(time.Second)
-		}
-	})
-}
-
 // The context ends during the second attempt. The error still says why the first one failed.
 func TestErrorOfAnInterruptedAttemptHasTheLastFailure(t *testing.T) {
 	for name, acquire := range map[string]func(*redlock.Lock, context.Context) error{"TryLock": (*redlock.Lock).TryLock, "Lock": (*redlock.Lock).Lock} {

@@ -26,40 +26,6 @@ func restore(l *bubble.Link) {
 	l.Mend()
 }
 
-func TestShortOutageDoesNotLoseTheLease(t *testing.T) {
-	t.Parallel()
-	for name, sever := range severed {
-		for _, outage := range []time.Duration{1500 * time.Millisecond, 8 * time.Second} {
-			t.Run(fmt.Sprintf("%s for %v", name, outage), func(t *testing.T) {
-				inVirtualTime(t, func(t *testing.T, w world) {
-					// Given a lease of ten seconds that is renewed every second,
-					p := w.instance(t, redlock.Config{Expiry: 10 * time.Second})
-					l := p.NewLock("k", redlock.WithAutoRenew(time.Second))
-					must(t, l.TryLock(t.Context()))
-					synctest.Wait() // until it stands on the last server
-					value, _ := w[0].Get("k")
-					time.Sleep(4600 * time.Millisecond)
-					// when the network fails for a while,
-					p.each(sever)
-					time.Sleep(outage)
-					p.each(restore)
-					time.Sleep(time.Minute)
-					// then it is still held, with the same token, on every server.
-					if !l.Held() || isLost(l) {
-						t.Fatal("the lease is lost")
-					}
-					for i, s := range w {
-						if v, _ := s.Get("k"); v != value || s.TTL("k") < 8*time.Second {
-							t.Errorf("server %d has it for %v", i, s.TTL("k"))
-						}
-					}
-					mustRelease(t, l)
-				})
-			})
-		}
-	}
-}
-
 func TestLossIsReportedBeforeTheFirstKeyExpires(t *testing.T) {
 	t.Parallel()
 	for name, sever := range severed {

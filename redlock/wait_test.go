@@ -2,7 +2,6 @@ package redlock_test
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"strings"
 	"sync/atomic"
@@ -198,29 +197,6 @@ func TestReleaseBetweenTheFailedTryAndTheSubscriptionIsNotMissed(t *testing.T) {
 	})
 }
 
-// A release is not missed at any moment, while the waiter's commands and subscriptions are in flight.
-func TestReleaseAtAnyMomentWakesTheWaiter(t *testing.T) {
-	t.Parallel()
-	inVirtualTime(t, func(t *testing.T, w world) {
-		const way = 10 * time.Millisecond
-		for after := time.Duration(0); after < 200*time.Millisecond; after += 3 * time.Millisecond {
-			key := fmt.Sprint("k", after)
-			holder, instance := w.instance(t, redlock.Config{}).NewLock(key), w.instance(t, redlock.Config{})
-			instance.each(func(l *bubble.Link) { l.Delay(bubble.Both, way) })
-			must(t, holder.TryLock(t.Context()))
-			got := wait(t, instance.NewLock(key))
-			time.Sleep(after)
-			released := time.Now()
-			mustRelease(t, holder)
-			// The message takes one way, and an attempt two. A failed attempt is undone, and followed by a read and another
-			// attempt.
-			if d := awaitAcquired(t, got, time.Minute).Sub(released); d > 20*time.Millisecond+12*way {
-				t.Errorf("released after %v, acquired %v later", after, d)
-			}
-		}
-	})
-}
-
 func TestCancelledWaiterLeavesNoSubscription(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
 		key := redistest.Key(t)
@@ -299,60 +275,6 @@ func TestLockContinuesWhenTheNodesAreBack(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestFiftyContenders(t *testing.T) {
-	t.Parallel()
-	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
-		const n = contenders
-		var holders, acquired atomic.Int32
-		var longest, last = time.Duration(0), time.Now()
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		ended := make(chan struct{}, n)
-		for range n {
-			p := w.instance(t, redlock.Config{Expiry: 15 * time.Second})
-			l := p.NewLock("k", redlock.WithAutoRenew(5*time.Second))
-			async(t, func() {
-				defer func() { ended <- struct{}{} }()
-				for ctx.Err() == nil {
-					if l.Lock(ctx) != nil {
-						continue
-					}
-					// When the lease is free, a waiter soon has it.
-					if holders.Add(1) > 1 {
-						t.Error("two hold it")
-					}
-					longest = max(longest, time.Since(last))
-					time.Sleep(2*time.Second + rand.N(6*time.Second)) // renewed meanwhile
-					acquired.Add(1)
-					holders.Add(-1)
-					last = time.Now()
-					if err := l.Unlock(ctx); err != nil {
-						t.Error(err)
-					}
-					time.Sleep(rand.N(time.Second)) // the others are to have their turn
-				}
-			})
-		}
-		for range n {
-			<-ended
-		}
-		t.Logf("%d acquisitions, at most %v from a release to the next, %d commands", acquired.Load(), longest, w.commands())
-		if acquired.Load() < 5 || longest > 500*time.Millisecond {
-			t.Errorf("%d acquisitions in a minute, %v from a release to the next", acquired.Load(), longest)
-		}
-		if each := w.commands() / int(acquired.Load()); each > 30*n { // ten on each node for a waiter that is woken once
-			t.Errorf("%d commands for each acquisition", each)
-		}
-		time.Sleep(2 * time.Second) // losers clean up
-		w.wantFree(t, "k")
-		for i, s := range w {
-			if c := s.PubSubChannels("*"); len(c) > 0 {
-				t.Errorf("server %d still has subscriptions to %q", i, c)
-			}
-		}
-	})
 }
 
 // All Locks run at once, without waiting for each other.

@@ -233,3 +233,31 @@ func TestSlowShardsDelayNoOthers(t *testing.T) {
 		}
 	})
 }
+
+// A member may announce itself after a loss, and before Work has returned.
+func TestLostShardStaysIfWorkReturnsSoon(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t, 12)
+		work := func(c *Config) {
+			c.Work = func(ctx context.Context, _ int) error {
+				<-ctx.Done()
+				time.Sleep(retryPeriod / 20)
+				return nil
+			}
+		}
+		a := g.join("a", work)
+		g.join("b", work)
+		g.join("c", work)
+		time.Sleep(3 * retryPeriod)
+		g.wantEven(3)
+		before := fmt.Sprint(a.Assignment().Leaders)
+		for range 20 {
+			g.server.FlushAll()
+			time.Sleep(5 * retryPeriod)
+			if after := fmt.Sprint(a.Assignment().Leaders); after != before {
+				t.Fatalf("the leaders were %v, and are %v", before, after)
+			}
+		}
+	})
+}

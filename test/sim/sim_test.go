@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	seeds = flag.Uint64("seeds", 4, "how many plans to run")
+	seeds = flag.Uint64("seeds", 10, "how many plans to run")
 	first = flag.Uint64("first", 1, "the first seed")
 	seed  = flag.Uint64("seed", 0, "run this plan alone, and print its timeline")
 )
