@@ -65,6 +65,8 @@ spec:
             - ">$(REDIS_PASSWORD)"
             - "~{$(POD_NAMESPACE)/$(ELECTION)}:lease"
             - "~{$(POD_NAMESPACE)/$(ELECTION)}:epoch"
+            - "~{$(POD_NAMESPACE)/$(ELECTION)}:term"
+            - "~{$(POD_NAMESPACE)/$(ELECTION)}:timer"
             - "~{$(POD_NAMESPACE)/$(ELECTION)}:store"
             - "&{$(POD_NAMESPACE)/$(ELECTION)}:released"
             - +get
@@ -80,6 +82,7 @@ spec:
             - +unsubscribe
             - +pubsub|numsub
             - +ping
+            - +info
             - +hget
             - +hset
             - +hgetall
