@@ -52,7 +52,9 @@ func TestMigrationCanBeReversed(t *testing.T) {
 			replicas = w.roll(replicas, step.from)
 			w.awaitLeader(replicas)
 			replicas = w.roll(replicas, step.to)
-			w.awaitLeader(replicas)
+			stop()
+			w.work(1, w.awaitLeader(replicas)) // on a busy machine the other terms may be too short for any work
+			stop = w.keepWorking()
 		}
 		stop()
 		w.checkAllReconciled()
