@@ -32,10 +32,10 @@ var (
 
 // Delayed has the variants of scripts for a lease with a lock delay. They take Evidence, and return a Report.
 var Delayed = map[*Script]*Script{
-	Acquire: load("ee2b228104751ae82163fe1e99a95ee9b790ebf3", "counter", "delay", "acquire", "delay_acquire"),
-	Propose: load("1ddcb1416762eceb0cb77cead249e43fb0c42128", "counter", "delay", "propose", "delay_acquire"),
-	Release: load("96ee2b43618344656335cd584a8cf09577633215", "counter", "delay", "release", "delay_release"),
-	Read:    load("d5647d9cd064d79964b2cc077602f8acc9668783", "counter", "delay", "read", "delay_read"),
+	Acquire: load("3be48b10f15b665c68081b7d6e6c2136d2e4ea7f", "counter", "delay", "acquire", "delay_acquire"),
+	Propose: load("39aefd235df91ed764a20f5d4d8e61078b9657f6", "counter", "delay", "propose", "delay_acquire"),
+	Release: load("518ad82f0e8d67c0211ea4a605054e89d815e29e", "counter", "delay", "release", "delay_release"),
+	Read:    load("7c220bf11737e1b9add041481b9d6aae8044067f", "counter", "delay", "read", "delay_read"),
 }
 
 //go:embed scripts

@@ -50,9 +50,7 @@ local function delay()
 end
 
 local why
-if less(count, seen) then
-  why = 'counter'
-elseif not KEYS[3] then
+if not KEYS[3] then
   why = fenced and expect == 'always' and not redis.call('GET', KEYS[2]) and 'empty'
 elseif not state then
   why = (timer or expect ~= '' or confirmed ~= '*' and promoted) and 'empty'
@@ -60,6 +58,10 @@ elseif run and last_run ~= '' and last_run ~= run then
   why = 'server'
 elseif state == 'open' and not timer then
   why = 'timer'
+end
+if less(count, seen) then
+  local left, value = delay()
+  if left <= 0 or #value == 40 then why = 'counter' end -- a delay that runs already began after the loss
 end
 last_run = run or last_run
 
