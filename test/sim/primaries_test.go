@@ -38,6 +38,7 @@ func runSecondPrimary(t *testing.T, seed uint64, _ bool) (timeline string, fault
 	ctx, stop := context.WithCancel(t.Context())
 	var candidates sync.WaitGroup
 	var working atomic.Int32
+	var survived atomic.Bool // a term has lasted to its end on the new primary
 	var highest atomic.Uint64
 	for c, moves := range []time.Duration{promoted, promoted + upTo(3*ttl), time.Hour} {
 		var side atomic.Int32
@@ -57,7 +58,9 @@ func runSecondPrimary(t *testing.T, seed uint64, _ bool) (timeline string, fault
 				w.judge.report("%d work, and epoch %d follows %d", n, epoch, last)
 			}
 			defer working.Add(-1)
-			sleep(term, works)
+			if sleep(term, works); term.Err() == nil && side.Load() == 1 && replicas[1].Load() > 0 {
+				survived.Store(true)
+			}
 			return nil
 		}
 		candidates.Go(func() {
@@ -77,7 +80,7 @@ func runSecondPrimary(t *testing.T, seed uint64, _ bool) (timeline string, fault
 	replicas[1].Store(1)
 	w.note("it has the replica")
 	before := highest.Load()
-	if time.Sleep(ttl + retry + 10*time.Millisecond); working.Load() == 0 && highest.Load() == before {
+	if time.Sleep(ttl + retry + 10*time.Millisecond); working.Load() == 0 && highest.Load() == before && !survived.Load() {
 		w.judge.report("nobody leads")
 	}
 	stop()
