@@ -128,7 +128,9 @@ func TestStoreRefusesLowerFences(t *testing.T) {
 // newDemo returns a demo on an embedded Redis.
 func newDemo(t *testing.T) *demo {
 	t.Helper()
-	options := &redis.Options{Addr: miniredis.RunT(t).Addr()}
+	server := miniredis.RunT(t)
+	server.ClockTTL(true) // a lock delay must end
+	options := &redis.Options{Addr: server.Addr()}
 	admin := redis.NewClient(options)
 	t.Cleanup(func() { _ = admin.Close() })
 	return &demo{redis: options, admin: admin, store: newStore(t), namespace: "test", start: time.Now()}
