@@ -6,7 +6,7 @@ var mutants = []mutant{
 	{"quorum off by one", "redlock.TestSilentMajorityIsNotContention", "redlock/internal/quorum/quorum.go", []string{
 		"func Of(n int) int { return n/2 + 1 }",
 		"func Of(n int) int { return max(1, n/2) }"}},
-	{"one token for all attempts", "redlock.TestLateCommandsDoNotTouchTheNextHoldersLease", "redlock/lease.go", []string{
+	{"one token for all attempts", "redlock.TestEveryKindOfNode", "redlock/lease.go", []string{
 		"token: wire.NewToken()}",
 		"token: \"0123456789012345678901234567890123456789\"}"}},
 	{"an acquisition overwrites another client's lease", "test/sim.TestPlans", scripts + "propose.lua", []string{
