@@ -11,7 +11,8 @@
 // # Terms and epochs
 //
 // A term is one acquisition of the lease. With a single Redis it has an epoch, which is greater than that of every earlier
-// term, and LeaderTransitions is the epoch less one. With a Redlock Manager there are epochs only with Config.QuorumFencing;
+// term, and LeaderTransitions is the epoch less one, unless the Manager is Volatile.
+// With a Redlock Manager there are epochs only with Config.QuorumFencing;
 // otherwise the epoch is 0, and client-go counts LeaderTransitions.
 //
 // After a loss the lock refuses to acquire the lease again until the elector has reported that it stopped leading. So a leader

@@ -122,9 +122,11 @@ var mutants = []mutant{
 		"	// 2. Keep the lease",
 		"	t.lock.StopRenewing()\n	// 2. Keep the lease"}},
 	{"a new term begins before the old work has ended", "election.TestCandidateWaitsForWorkThatIgnoresItsContext", "election/campaign.go", []string{
+		"	if t.returned.Err() == nil {\n		e.observe(working, w)\n	}\n",
+		"	_ = working\n",
 		"	<-t.returned.Done()\n",
 		""}},
-	{"the work does not learn of a loss", "election.TestDeletedLeaseEndsTheTerm", "election/term.go", []string{
+	{"the work does not learn of a loss", "test/sim.TestPlans", "election/term.go", []string{
 		"		t.cancel(ErrLost)\n",
 		""}},
 	{"members with different numbers of shards work at the same time", "shards.TestMembersWithAnotherNumberOfShardsWait", "shards/session.go", []string{
