@@ -49,8 +49,8 @@
 // # What is not guaranteed
 //
 // A member that was paused may write after another one has begun to lead its shard. Only the storage can prevent that: it must
-// refuse an epoch that is lower than the highest one so far. The same applies when Redis loses its data: until its next renewal, a
-// leader does not know that another member may lead its shard, or that others work with another number of shards.
+// refuse an epoch that is lower than the highest one so far. When Redis loses its data, each shard has a lock delay: see
+// redlock.WithLockDelay. But until its next announcement a member does not know if others work with another number of shards.
 //
 // # Cost
 //
