@@ -133,7 +133,7 @@ func TestEpochsGrowWhenRedisComesBackEmpty(t *testing.T) {
 		b := newCandidate(t, s.manager(t), "b").run(t)
 		time.Sleep(3 * retryPeriod) // both have observed epoch 4
 		s[0].FlushAll()
-		time.Sleep(renewDeadline + 3*retryPeriod)
+		time.Sleep(leaseDuration + 5*retryPeriod) // the lock delay, between two polls
 		leader := a
 		if b.elector.IsLeader() {
 			leader = b

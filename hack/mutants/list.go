@@ -6,9 +6,9 @@ var mutants = []mutant{
 	{"quorum off by one", "redlock.TestSilentMajorityIsNotContention", "redlock/internal/quorum/quorum.go", []string{
 		"func Of(n int) int { return n/2 + 1 }",
 		"func Of(n int) int { return max(1, n/2) }"}},
-	{"one token for all attempts", "redlock.TestEveryKindOfNode", "redlock/lease.go", []string{
+	{"one token for all attempts", "redlock.TestLateCommandsDoNotTouchTheNextHoldersLease", "redlock/lease.go", []string{
 		"token: wire.NewToken()}",
-		"token: \"0123456789012345678901234567890123456789\"}"}},
+		"token: \"0123456789012345678901234567890123456789\"[:wire.TokenLength]}"}},
 	{"an acquisition overwrites another client's lease", "test/sim.TestPlans", scripts + "propose.lua", []string{
 		"if held and string.sub(held, 1, 40) ~= ARGV[1] then return redis.call('PTTL', KEYS[1]) end\n",
 		"",
@@ -121,7 +121,7 @@ var mutants = []mutant{
 	{"the lease is not renewed while the work ends", "election.TestStopKeepsTheLeaseUntilTheWorkHasReturned", "election/term.go", []string{
 		"	// 2. Keep the lease",
 		"	t.lock.StopRenewing()\n	// 2. Keep the lease"}},
-	{"a new term begins before the old work has ended", "election.TestCandidateWaitsForWorkThatIgnoresItsContext", "election/campaign.go", []string{
+	{"a new term begins before the old work has ended", "test/sim.TestPlans", "election/campaign.go", []string{
 		"	if t.returned.Err() == nil {\n		e.observe(working, w)\n	}\n",
 		"	_ = working\n",
 		"	<-t.returned.Done()\n",
