@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -132,6 +133,14 @@ func (j *shardJudge) isMended() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.mended = true
+}
+
+// mayBeDelayed reports whether a shard has no leader, and the release that would have ended its lock delay may have gone over a dead
+// connection.
+func (j *shardJudge) mayBeDelayed() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.mended && slices.ContainsFunc(j.shards, func(s shardState) bool { return s.term == nil })
 }
 
 // floor returns what a protected resource would: the highest epoch.

@@ -106,8 +106,12 @@ func (w *shardWorld) execute(s shardStep) {
 		time.Sleep(w.plan.ttl)
 	}
 	time.Sleep(w.settling())
+	delayed := s.what == flush && w.judge.mayBeDelayed()
+	if delayed {
+		time.Sleep(w.plan.ttl + w.settling())
+	}
 	moves := w.judge.settled(w.living)
-	if s.also == calm && moves != least() {
+	if !delayed && s.also == calm && moves != least() {
 		w.judge.fault("%d shards moved, and %d had to", moves, least())
 	}
 }

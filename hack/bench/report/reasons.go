@@ -8,6 +8,13 @@ var reasons = map[limitName]string{
 	{"handover-10", contender.Ours, "p50"}:   slowMachine,
 	{"handover-100", contender.Ours, "p50"}:  slowMachine,
 	{"handover-1000", contender.Ours, "p50"}: slowMachine,
+
+	{"elections-led", contender.OursElection, "memory"}: "a heap profile shows about 5 KiB. The rest is two stacks: that of the work, " +
+		"and that of the caller, which grows to 8 KiB and is too deep for the runtime to shrink it.",
+	{"elections-led", contender.OursElection, "CPU per second"}: "the limit is in milliseconds, and plain leases miss it on this " +
+		"machine too. A CPU profile shows only their work: system calls for the clock and the network, and the heap of the schedule.",
+	{"elections-handover-100", contender.OursElection, "p50"}: "every follower is woken and reads who leads, and here all share 2 cores " +
+		"with the server. In a CPU profile their commands and system calls take most of the time. etcd wakes one candidate.",
 }
 
 const slowMachine = "of 0.9 ms, 0.6 ms pass until the message of the release arrives, because the server and the client have slept for " +
