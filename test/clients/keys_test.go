@@ -54,9 +54,9 @@ func TestOddKeys(t *testing.T) {
 	})
 }
 
-// Very short leases still have one holder at a time.
+// Very short leases still have one holder at a time. The test runs alone: on a busy machine every attempt times out, and undoing
+// them keeps it busy.
 func TestExpiryUnderTenMilliseconds(t *testing.T) {
-	t.Parallel()
 	const contenders, atLeast, atMost = 4, 2 * time.Second, 30 * time.Second
 	onOneAndThree(t, func(t *testing.T, d *deployment) {
 		var locks []*redlock.Lock
@@ -74,6 +74,9 @@ func TestExpiryUnderTenMilliseconds(t *testing.T) {
 				for !stop.Load() {
 					holdFor(t, l, 5*time.Millisecond, &acquired)
 					time.Sleep(2 * time.Millisecond)
+					if acquired.Load() == 0 {
+						time.Sleep(100 * time.Millisecond)
+					}
 				}
 			})
 		}
