@@ -89,6 +89,10 @@ func (l *Lock) acquireOnce(ctx context.Context, askTTL bool, last error) error {
 	if err != nil {
 		return err
 	}
+	if err := l.opts.witness.admit(ctx); err != nil {
+		return interruptedError(l.key, err, last)
+	}
+	defer l.opts.witness.leave()
 	if l.m.cfg.Volatile {
 		floor = max(floor, uint64(max(time.Now().UnixMicro(), 0)))
 	}

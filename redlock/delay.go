@@ -72,14 +72,21 @@ func (l *lease) prepareRenewal(c *transport.Command, ttl time.Duration, ms wire.
 		return
 	}
 	c.CallScript(wire.Renew, []wire.Arg{l.keyArg, l.witness.keys[3]}, l.tokenArg, ms, wire.Milliseconds(wire.TimerKeep+ttl))
-	c.Again = func(_ wire.Reply, err error) bool {
-		if !transport.IsSlotMoving(err) && !l.witness.noteForbidden(c.Node, err) {
-			return false
-		}
-		c.Again = nil
-		c.CallScript(wire.Renew, []wire.Arg{l.keyArg}, l.tokenArg, ms)
-		return true
+	c.Again = renewWithoutTimer
+}
+
+// renewWithoutTimer repeats a renewal that has failed because of the timer's key.
+func renewWithoutTimer(c *transport.Command, _ wire.Reply, err error) bool {
+	if err == nil {
+		return false
 	}
+	l := c.Handler.(*renewAttempt).t.lease
+	if !transport.IsSlotMoving(err) && !l.witness.noteForbidden(c.Node, err) {
+		return false
+	}
+	c.Again = nil
+	c.CallScript(wire.Renew, []wire.Arg{l.keyArg}, c.ScriptArgs()[:2]...)
+	return true
 }
 
 // afterLoss returns the function that releases what is left of a lease that was lost for this reason. With a lock delay a lease
@@ -110,7 +117,7 @@ func (l *Lock) endDelays(ctx context.Context, t *term, u *undoPhase) {
 	ph.outstanding = len(nonces)
 	for node, nonce := range nonces {
 		c := ph.command(ctx, node, ph)
-		c.Urgent = true
+		c.Urgent, c.Retryable = true, true
 		t.lease.witness.prepare(c, wire.Release, l.opts.expiry, nonce, l.channelArg)
 		l.m.peers[node].Submit(c)
 	}

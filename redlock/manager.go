@@ -35,7 +35,8 @@ type Manager struct {
 	schedule  schedule.Schedule
 	queues    queues
 	leaseKeys leaseKeys
-	events    *eventQueue // nil without an Observer
+	admitted  chan struct{} // see Witness.admit
+	events    *eventQueue   // nil without an Observer
 
 	ctx    context.Context // ends when Close begins
 	cancel context.CancelFunc
@@ -108,7 +109,7 @@ func newManager(cfg Config, nodes []Node) (*Manager, error) {
 				"Config.ReplicaAcks needs a *redis.Client or a *redis.ClusterClient")
 		}
 	}
-	m := &Manager{cfg: cfg, idle: make(chan struct{})}
+	m := &Manager{cfg: cfg, idle: make(chan struct{}), admitted: make(chan struct{}, maxAdmitted)}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	if cfg.Observer != nil {
 		m.events = &eventQueue{m: m, observer: cfg.Observer}

@@ -58,12 +58,41 @@ func (w *Witness) Holder(ctx context.Context, ttl time.Duration) (h Holder, held
 	if err := checkTTL("ttl", ttl, w.m.cfg.DriftFactor); err != nil {
 		return Holder{}, false, err
 	}
+	if err := w.admit(ctx); err != nil {
+		return Holder{}, false, failed("read", w.key, err)
+	}
+	defer w.leave()
 	h, held, err = w.m.holder(ctx, w.key, func(_ *peer, c *transport.Command) {
 		c.Retryable, c.Replicated = true, true
 		w.prepare(c, wire.Read, ttl)
 	})
 	w.noteToken(h.FencingToken)
 	return h, held, err
+}
+
+// maxAdmitted is how many reads and acquisitions with a lock delay a Manager has in flight. Their scripts are long: thousands at
+// once would time out at the server, and their releases and repetitions would keep it busy.
+const maxAdmitted = 512
+
+// admit waits for the turn of a read or an acquisition, which then calls leave. w may be nil.
+func (w *Witness) admit(ctx context.Context) error {
+	if w == nil {
+		return nil
+	}
+	select {
+	case w.m.admitted <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-w.m.ctx.Done():
+		return ErrClosed
+	}
+}
+
+func (w *Witness) leave() {
+	if w != nil {
+		<-w.m.admitted
+	}
 }
 
 // noteToken notes a fencing token, and returns the highest one. w may be nil.
@@ -85,7 +114,7 @@ func (w *Witness) prepare(c *transport.Command, script *wire.Script, ttl time.Du
 		keys = keys[:2]
 	}
 	c.CallScript(wire.Delayed[script], keys, slices.Concat(args, e.Args())...)
-	c.Again = func(v wire.Reply, err error) bool {
+	c.Again = func(c *transport.Command, v wire.Reply, err error) bool {
 		r, ok := wire.ParseReport(v)
 		if ok {
 			w.noteReport(c.Node, r, recorded)
@@ -141,12 +170,16 @@ func (w *Witness) noteReport(node int, r wire.Report, recorded bool) {
 		return
 	}
 	if r.Raised {
-		go w.log.Info("Raised a counter that Redis had lost", "key", w.counterKey, "node", node, "to", r.Counter)
+		w.m.spawn(func() {
+			w.log.Info("Raised a counter that Redis had lost", "key", w.counterKey, "node", node, "to", r.Counter)
+		})
 	}
 	if !w.hasAsked && (!recorded || transport.ForbidsCommand(r.InfoRefusal)) {
 		w.hasAsked = true
-		go w.log.Info("The Redis user lacks rights: not every lease that Redis loses is noticed", "node", node,
-			"allow", fmt.Sprintf("~%s ~%s +info", w.keys[2], w.keys[3]))
+		w.m.spawn(func() {
+			w.log.Info("The Redis user lacks rights: not every lease that Redis loses is noticed", "node", node,
+				"allow", fmt.Sprintf("~%s ~%s +info", w.keys[2], w.keys[3]))
+		})
 	}
 }
 

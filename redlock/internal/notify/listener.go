@@ -49,6 +49,7 @@ type Listener struct {
 
 	mu          sync.Mutex
 	watches     map[string][]*Watch      // by channel
+	changed     map[string]struct{}      // channels whose watches have changed since nextChanges
 	channels    map[string]*subscription // on this connection
 	unconfirmed [][]string               // channels of the SUBSCRIBE commands that are not fully answered, in order
 	running     bool
@@ -70,6 +71,7 @@ func NewListener(ctx context.Context, client transport.Client, index int, timeou
 		checkRequested: make(chan struct{}, 1),
 		nodeRecovered:  make(chan struct{}, 1),
 		watches:        make(map[string][]*Watch),
+		changed:        make(map[string]struct{}),
 		channels:       make(map[string]*subscription),
 	}
 }
@@ -91,17 +93,22 @@ func (ls *Listener) Add(w *Watch) {
 	if !ls.running {
 		ls.running = ls.spawn(ls.run)
 	}
+	ls.changed[w.channel] = struct{}{}
 	signal(ls.watchesChanged)
 }
 
 // Remove ends what Add began.
 func (ls *Listener) Remove(w *Watch) {
+	if !ls.CanSubscribe() {
+		return
+	}
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	ls.watches[w.channel] = slices.DeleteFunc(ls.watches[w.channel], func(other *Watch) bool { return other == w })
 	if len(ls.watches[w.channel]) == 0 {
 		delete(ls.watches, w.channel)
 	}
+	ls.changed[w.channel] = struct{}{}
 	signal(ls.watchesChanged)
 }
 

@@ -24,19 +24,19 @@ func (ls *Listener) isUnwatched() bool {
 func (ls *Listener) nextChanges() (subscribeTo, unsubscribeFrom []string) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	for name := range ls.watches {
-		if c := ls.channels[name]; c == nil || c.dropped {
+	for name := range ls.changed {
+		c := ls.channels[name]
+		switch watched, subscribed := ls.watches[name] != nil, c != nil && !c.dropped; {
+		case watched && !subscribed:
 			ls.noteSubscribe(name)
 			subscribeTo = append(subscribeTo, name)
-		}
-	}
-	for name, c := range ls.channels {
-		if ls.watches[name] == nil && !c.dropped {
+		case subscribed && !watched:
 			c.dropped, c.confirmed = true, false
 			unsubscribeFrom = append(unsubscribeFrom, name)
 			ls.removeIfDropped(name)
 		}
 	}
+	ls.changed = make(map[string]struct{})
 	if len(subscribeTo) > 0 {
 		ls.unconfirmed = append(ls.unconfirmed, append([]string(nil), subscribeTo...))
 	}
@@ -81,7 +81,9 @@ func (ls *Listener) onDisconnected() {
 	defer ls.mu.Unlock()
 	clear(ls.channels)
 	ls.unconfirmed = nil
-	for _, ws := range ls.watches {
+	clear(ls.changed)
+	for name, ws := range ls.watches {
+		ls.changed[name] = struct{}{}
 		for _, w := range ws {
 			w.onDisconnected(ls.index)
 		}
@@ -129,7 +131,8 @@ func (ls *Listener) confirm(name string) {
 	front := ls.unconfirmed[0]
 	for i, n := range front {
 		if n == name {
-			front = append(front[:i], front[i+1:]...)
+			front[i] = front[0]
+			front = front[1:]
 			break
 		}
 	}

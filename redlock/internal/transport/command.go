@@ -23,7 +23,7 @@ type Command struct {
 	Replicated bool      // it waits for Options.ReplicaAcks: see Unconfirmed
 
 	// Again sees each reply before the Handler. If it gives the command a new text and reports true, that is sent instead. May be nil.
-	Again func(value wire.Reply, err error) bool
+	Again func(c *Command, value wire.Reply, err error) bool
 
 	cmd         *redis.Cmd
 	ttl         *redis.Cmd   // a PTTL, sent right after cmd for the case that cmd is refused; may be nil

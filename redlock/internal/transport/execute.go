@@ -129,7 +129,7 @@ func (s *sender) deliver(c *Command, v any, err error) {
 		}
 		err = withoutToken(err, c.secret)
 	}
-	if c.Again != nil && c.Again(v, err) {
+	if c.Again != nil && c.Again(c, v, err) {
 		c.markUnsent()
 		s.submit(c)
 		return

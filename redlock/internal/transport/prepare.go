@@ -49,6 +49,12 @@ func (c *Command) CallScript(s *wire.Script, keys []any, args ...any) {
 	}
 }
 
+// ScriptArgs returns the arguments of CallScript that follow the keys.
+func (c *Command) ScriptArgs() []wire.Arg {
+	args := c.cmd.Args()
+	return args[3+args[2].(int):]
+}
+
 // evalCommand returns cmd, which calls s by its digest, with the text of s instead.
 func evalCommand(s *wire.Script, cmd *redis.Cmd) *redis.Cmd {
 	args := append([]any{"EVAL", s.Text}, cmd.Args()[2:]...)

@@ -32,10 +32,10 @@ var (
 
 // Delayed has the variants of scripts for a lease with a lock delay. They take Evidence, and return a Report.
 var Delayed = map[*Script]*Script{
-	Acquire: load("3be48b10f15b665c68081b7d6e6c2136d2e4ea7f", "counter", "delay", "acquire", "delay_acquire"),
-	Propose: load("39aefd235df91ed764a20f5d4d8e61078b9657f6", "counter", "delay", "propose", "delay_acquire"),
-	Release: load("518ad82f0e8d67c0211ea4a605054e89d815e29e", "counter", "delay", "release", "delay_release"),
-	Read:    load("7c220bf11737e1b9add041481b9d6aae8044067f", "counter", "delay", "read", "delay_read"),
+	Acquire: load("0899329f20564346704e8ac3db2be920052d8324", "counter", "delay", "acquire", "delay_acquire"),
+	Propose: load("2fc600318745487bcb7a3c62fe6fabcf7d84b3ca", "counter", "delay", "propose", "delay_acquire"),
+	Release: load("1312ec66b8116956d53c7ea733ce0ffe6d0d41ac", "counter", "delay", "release", "delay_release"),
+	Read:    load("3bb3449971484cd832e0583538d3c40be4440e33", "counter", "delay", "read", "delay_read"),
 }
 
 //go:embed scripts

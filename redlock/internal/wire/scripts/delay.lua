@@ -22,7 +22,9 @@ if KEYS[3] then
   timer = redis.call('GET', KEYS[4])
   local info = redis.pcall('INFO', 'replication')
   if type(info) == 'string' then
-    run, promoted = string.match(info, 'master_replid:(%x+)'), string.find(info, 'second_repl_offset:%d')
+    local at = string.find(info, 'master_replid:', 1, true) -- a pattern would be tried at every byte
+    run = at and string.match(info, '^%x+', at + 14)
+    promoted = confirmed ~= '*' and string.find(info, 'second_repl_offset:%d')
   else
     refusal = info and info.err
   end
@@ -41,11 +43,11 @@ local function raise(to)
   end
 end
 
--- Returns the remaining time of the delay, and its value.
+-- Returns the remaining time of the delay, its value, and whether somebody has the lease.
 local function delay()
   local held = redis.pcall('GET', KEYS[1])
-  if type(held) == 'string' and string.find(held, '^%x+::delay %a+$') then return redis.call('PTTL', KEYS[1]), held end
-  if held or not timer then return 0, '' end
+  if type(held) == 'string' and string.find(held, '^::delay %a+$', 41) then return redis.call('PTTL', KEYS[1]), held end
+  if held or not timer then return 0, '', held end
   return redis.call('PTTL', KEYS[4]) - KEEP, timer
 end
 
@@ -53,7 +55,7 @@ local why
 if not KEYS[3] then
   why = fenced and expect == 'always' and not redis.call('GET', KEYS[2]) and 'empty'
 elseif not state then
-  why = (timer or expect ~= '' or confirmed ~= '*' and promoted) and 'empty'
+  why = (timer or expect ~= '' or promoted) and 'empty'
 elseif run and last_run ~= '' and last_run ~= run then
   why = 'server'
 elseif state == 'open' and not timer then

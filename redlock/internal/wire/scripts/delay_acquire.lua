@@ -1,10 +1,9 @@
 end
 -- A delay refuses an acquisition as a holder does.
-local left = delay()
+local left, _, held = delay()
 if left > 0 then return report(left) end
-local free = not redis.pcall('GET', KEYS[1])
 local result = plain()
-if free and type(result) == 'string' then
+if not held and type(result) == 'string' then
   if fenced then count = counter() end
   if KEYS[3] then
     timer, last_ttl = ARGV[1], ARGV[2]
