@@ -29,6 +29,8 @@ const (
 	byElector       kind = "election"
 	byLeaderElector kind = "LeaderElector"
 	byLease         kind = "lease"
+	byShard         kind = "shard"
+	byCommand       kind = "redlock run"
 )
 
 var kinds = []kind{byElector, byLeaderElector, byLease}
@@ -48,6 +50,7 @@ type candidate struct {
 	name    string
 	contest *contest
 	manager *redlock.Manager
+	nodes   []redlock.Node
 	log     *logLines
 	leads   atomic.Pointer[func() uint64] // the epoch of the term, 0 if it does not lead at this moment; nil before the first
 
@@ -70,6 +73,7 @@ func (c *candidate) start(t *testing.T) {
 	c.done = make(chan struct{})
 	run := map[kind]func(context.Context) error{
 		byElector: c.runElector, byLeaderElector: c.runLeaderElectors, byLease: c.runLease,
+		byShard: c.runShard, byCommand: c.runCommand,
 	}[c.contest.kind]
 	go func() {
 		defer close(c.done)

@@ -35,10 +35,11 @@ type contest struct {
 	name       string
 	deployment deployment
 	durations
-	config     redlock.Config
-	resource   resource
-	judge      judge
-	mayOverlap time.Duration // how long two may lead at a time: where the servers forget
+	config      redlock.Config
+	sentinelURL string // for byCommand: a client does not tell it
+	resource    resource
+	judge       judge
+	mayOverlap  time.Duration // how long two may lead at a time: where the servers forget
 
 	mu         sync.Mutex
 	candidates []*candidate
@@ -64,11 +65,11 @@ func newContest(t *testing.T, d deployment, fault string, k kind, name string, d
 // join adds a candidate.
 func (c *contest) join(name string) *candidate {
 	c.t.Helper()
-	cand := &candidate{name: name, contest: c, log: new(logLines)}
+	cand := &candidate{name: name, contest: c, log: new(logLines), nodes: c.deployment(c.t)}
 	config := c.config
 	config.Logger = cand.log.logger()
 	var err error
-	cand.manager, err = redlock.NewWithConfig(config, c.deployment(c.t)...)
+	cand.manager, err = redlock.NewWithConfig(config, cand.nodes...)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -232,7 +233,7 @@ func uniqueName(t *testing.T, suits func(leaseKey string) bool) string {
 	t.Helper()
 	for range 1000 {
 		name := redistest.Key(t)
-		if c := (&contest{name: name}); suits(c.leaseKey()) {
+		if c := (&contest{name: name}); suits(c.leaseKey()) && suits((&contest{name: name + "/0"}).leaseKey()) { // and that of a shard
 			return name
 		}
 	}

@@ -15,11 +15,11 @@ import (
 var brief = durations{4 * time.Second, 3 * time.Second, time.Second}
 
 // elections returns a contest for each kind of candidate, without a floor for the epochs.
-func elections(t *testing.T, d func() deployment, config redlock.Config, suits func(string) bool) (contests []*contest) {
+func elections(t *testing.T, d func() deployment, config redlock.Config, suits func(string) bool, sentinelURL string) (contests []*contest) {
 	t.Helper()
-	for _, k := range []kind{byElector, byLeaderElector} {
+	for _, k := range []kind{byCommand, byShard, byElector, byLeaderElector} {
 		contests = append(contests, newContest(t, d(), t.Name(), k, uniqueName(t, suits), brief,
-			func(c *contest) { c.config, c.resource.noFloor = config, true }))
+			func(c *contest) { c.config, c.resource.noFloor, c.sentinelURL = config, true, sentinelURL }))
 	}
 	return contests
 }
@@ -63,7 +63,7 @@ func TestRedisThatForgetsHasOneLeader(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := redistest.StartN(t, 1)
-			contests := elections(t, func() deployment { return onServers(s) }, redlock.Config{Volatile: c.volatile}, everywhere)
+			contests := elections(t, func() deployment { return onServers(s) }, redlock.Config{Volatile: c.volatile}, everywhere, "")
 			for _, x := range contests {
 				x.all()[1].end()
 				x.all()[0].end()
@@ -117,7 +117,8 @@ func TestPrimaryIsCutOffTogetherWithTheLeader(t *testing.T) {
 		t.Parallel()
 		d := redistest.StartSentinelWithTwoReplicas(t)
 		primary := d.Primary()
-		contests := elections(t, beside(primary, onSentinel(d)), config, everywhere)
+		contests := elections(t, beside(primary, onSentinel(d)), config, everywhere,
+			"redis-sentinel://"+strings.Join(d.Addrs(), ",")+"?master_name="+d.Name())
 		d.Proxy(primary).Refuse()
 		wantSecond(contests)
 	})
@@ -126,7 +127,7 @@ func TestPrimaryIsCutOffTogetherWithTheLeader(t *testing.T) {
 		c := redistest.StartProxiedCluster(t, redistest.WithArgs("--cluster-migration-barrier", "2"))
 		master := c.MasterOf("any")
 		c.AddReplica(master)
-		contests := elections(t, beside(master, onCluster(c)), config, func(key string) bool { return c.MasterOf(key) == master })
+		contests := elections(t, beside(master, onCluster(c)), config, func(key string) bool { return c.MasterOf(key) == master }, "")
 		c.Proxy(master).Refuse()
 		time.Sleep(brief.lease)
 		for _, x := range contests {

@@ -8,11 +8,21 @@ import (
 
 	"github.com/redis/go-redis/v9/logging"
 	"go.uber.org/goleak"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/command"
 )
 
 func TestMain(m *testing.M) {
 	logging.Disable()
+	dir, err := os.MkdirTemp("", "servers")
+	if err == nil {
+		binary, err = command.Build(dir)
+	}
+	if err != nil {
+		panic(err)
+	}
 	code := m.Run()
+	_ = os.RemoveAll(dir)
 	dialing := goleak.IgnoreAnyFunction("github.com/redis/go-redis/v9/internal/pool.(*ConnPool).tryDial") // ends within a second
 	if err := goleak.Find(dialing); err != nil && code == 0 {
 		_, _ = os.Stderr.WriteString("servers: " + err.Error() + "\n")
