@@ -15,6 +15,7 @@ const (
 	Floor            = "floor" // written by hand with go-redis; what the others are compared with
 	Ours             = "go-redlock"
 	OursFenced       = "go-redlock, fenced"
+	OursDelayed      = "go-redlock, lock delay"
 	OursCancellable  = "go-redlock, context that can end"
 	OursAutoPipeline = "go-redlock over AutoPipeline"
 	Redsync          = "redsync"
@@ -69,6 +70,7 @@ var openers = map[string]func(Settings) (Session, error){
 	Floor:            openFloor,
 	Ours:             openOurs,
 	OursFenced:       openOursFenced,
+	OursDelayed:      openOursDelayed,
 	OursCancellable:  openOursCancellable,
 	OursAutoPipeline: openOursAutoPipeline,
 	Redsync:          openRedsync,

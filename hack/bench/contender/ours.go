@@ -3,7 +3,9 @@ package contender
 import (
 	"context"
 	"errors"
+	"time"
 
+	"github.com/go-logr/logr"
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/redlock"
@@ -15,6 +17,7 @@ type ours struct {
 	clients  []*redis.Client
 	manager  *redlock.Manager
 	fenced   bool
+	delayed  bool
 
 	cancellable bool
 }
@@ -27,6 +30,15 @@ func openOursFenced(s Settings) (Session, error) {
 		return nil, err
 	}
 	o.fenced = true
+	return o, nil
+}
+
+func openOursDelayed(s Settings) (Session, error) {
+	o, err := newOurs(s, plainNode)
+	if err != nil {
+		return nil, err
+	}
+	o.fenced, o.delayed = true, true
 	return o, nil
 }
 
@@ -72,6 +84,9 @@ func (o *ours) Mutex(name string) Mutex {
 	if o.fenced {
 		opts = append(opts, redlock.WithQuorumFencing("{"+name+"}:fence")) // on one node it is WithFencingToken
 	}
+	if o.delayed {
+		opts = append(opts, redlock.WithLockDelay(o.manager.NewWitness(o.Key(name), "{"+name+"}:fence", logr.Logger{})))
+	}
 	m := oursMutex{o.manager.NewLock(o.Key(name), opts...)}
 	if o.cancellable {
 		return cancellableMutex{m}
@@ -90,6 +105,10 @@ type oursMutex struct{ lease *redlock.Lock }
 func (m oursMutex) TryLock(ctx context.Context) error { return m.lease.TryLock(ctx) }
 func (m oursMutex) Lock(ctx context.Context) error    { return m.lease.Lock(ctx) }
 func (m oursMutex) Held() bool                        { return m.lease.Held() }
+
+func (m oursMutex) Extend(ctx context.Context, ttl time.Duration) error {
+	return m.lease.Extend(ctx, ttl)
+}
 
 // cancellableMutex acquires the lease with a context that can be cancelled.
 type cancellableMutex struct{ oursMutex }

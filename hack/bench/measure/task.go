@@ -58,6 +58,7 @@ var kinds = map[string]func(context.Context, Task) (Measurement, error){
 	"leases":     inOne(leases),
 	"waiters":    inOne(waiters),
 	"elections":  startElections,
+	"renewals":   inOne(renewalsAndHandovers),
 	"succession": inOne(succession),
 }
 

@@ -76,8 +76,10 @@ var limits = []Limit{
 	{"elections-led", contender.OursElection, "all begun after", atMost(1400 * ms)},
 	{"elections-led", contender.OursElection, "lost", none},
 	{"elections-led", contender.OursElection, "not begun", none},
-	{"elections-handover-3", contender.OursElection, "p50", timesEtcd(1)},
-	{"elections-handover-100", contender.OursElection, "p50", timesEtcd(1.5)},
+	{"elections-handover-3", contender.OursElection, "p50", times(1, contender.Etcd)},
+	{"elections-handover-100", contender.OursElection, "p50", times(1.5, contender.Etcd)},
+	{"lock-delay", contender.OursDelayed, "handover p50", times(1.1, contender.OursFenced)},
+	{"lock-delay", contender.OursDelayed, "renewal p50", times(1.1, contender.OursFenced)},
 	{"slow-elections", contender.OursElection, "lost", none},
 	{"slow-elections", contender.OursElection, "not begun", none},
 }
@@ -124,11 +126,11 @@ func timesHealthy(factor, extra float64, formula string) bound {
 	}}
 }
 
-// timesEtcd compares with etcd in the same scenario.
-func timesEtcd(factor float64) bound {
-	return bound{formula: fmt.Sprintf("%gx etcd's", factor), of: func(r *Report, l Limit) (float64, bool) {
-		etcd, found := r.value(l.Scenario, contender.Etcd, l.Metric)
-		return factor * etcd, found
+// times compares with another contender in the same scenario.
+func times(factor float64, other string) bound {
+	return bound{formula: fmt.Sprintf("%gx %s", factor, other), of: func(r *Report, l Limit) (float64, bool) {
+		value, found := r.value(l.Scenario, other, l.Metric)
+		return factor * value, found
 	}}
 }
 

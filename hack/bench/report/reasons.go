@@ -13,6 +13,8 @@ var reasons = map[limitName]string{
 		"and that of the caller, which grows to 8 KiB and is too deep for the runtime to shrink it.",
 	{"elections-led", contender.OursElection, "CPU per second"}: "the limit is in milliseconds, and plain leases miss it on this " +
 		"machine too. A CPU profile shows only their work: system calls for the clock and the network, and the heap of the schedule.",
+	{"elections-led", contender.OursElection, "all begun after"}: "each candidate subscribes, reads the lease and acquires it, with the " +
+		"long scripts of the lock delay. In a CPU profile of the client, allocation and the scanning of 20 000 new stacks take the most time.",
 	{"elections-handover-100", contender.OursElection, "p50"}: "every follower is woken and reads who leads, and here all share 2 cores " +
 		"with the server. In a CPU profile their commands and system calls take most of the time. etcd wakes one candidate.",
 }

@@ -223,8 +223,8 @@ func TestElectionTableComparesWithEtcd(t *testing.T) {
 		r.Add(measured(&Scenario{Name: name, Columns: []Column{{Head: "p50", Unit: Time}}},
 			map[string]float64{contender.OursElection: 3 * ms, contender.OursFenced: 1 * ms, contender.Etcd: 2 * ms}))
 	}
-	want := "--- |\n| handover p50, 3 candidates | 3.0 ms | 1.0 ms | 2.0 ms | no result | ≤ 2.0 ms (1x etcd's): **missed** |\n" +
-		"| handover p50, 100 candidates | 3.0 ms | 1.0 ms | 2.0 ms | no result | ≤ 3.0 ms (1.5x etcd's): met |\n"
+	want := "--- |\n| handover p50, 3 candidates | 3.0 ms | 1.0 ms | 2.0 ms | no result | ≤ 2.0 ms (1x etcd): **missed** |\n" +
+		"| handover p50, 100 candidates | 3.0 ms | 1.0 ms | 2.0 ms | no result | ≤ 3.0 ms (1.5x etcd): met |\n"
 	if got := r.electionTable(); !strings.HasSuffix(got, want) {
 		t.Errorf("the table is\n%s\nwant it to end with\n%s", got, want)
 	}

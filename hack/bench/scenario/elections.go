@@ -14,6 +14,7 @@ import (
 var stores = map[string]servers.StoreKind{
 	contender.OursElection: servers.SyncedRedis,
 	contender.OursFenced:   servers.SyncedRedis,
+	contender.OursDelayed:  servers.SyncedRedis,
 	contender.Etcd:         servers.Etcd,
 	contender.KubeLease:    servers.APIServer,
 }
@@ -75,6 +76,17 @@ func electionScenarios() []*Scenario {
 		})
 	}
 	return append(all, &Scenario{
+		Name: "lock-delay", Title: "the cost of the lock delay",
+		About:      "Fenced leases with and without the lock delay of elections, on a Redis that syncs every write. Handovers are between 3 Managers.",
+		Contenders: []string{contender.OursFenced, contender.OursDelayed}, Stores: stores, FullRounds: 15,
+		Task: func(s Size) measure.Task {
+			return measure.Task{Kind: "renewals", Count: 3, Hold: 20 * time.Millisecond, Repeat: pick(s, 20, 100), Window: 6 * time.Second, Settings: electionDefaults}
+		},
+		Columns: []report.Column{
+			{Head: "handover p50", Key: "handover", How: report.P50, Unit: report.Time},
+			{Head: "renewal p50", Key: "renewal", How: report.P50, Unit: report.Time},
+		},
+	}, &Scenario{
 		Name: "slow-elections", Title: "a round trip of 10 ms, 10 000 elections",
 		About:      "As \"10 000 elections in one process\", for a minute, and without persistence.",
 		Contenders: []string{contender.OursElection}, RoundTrip: slow, FullRounds: 1,
