@@ -150,7 +150,7 @@ func (e *Elector) tryAcquire(ctx context.Context) (*term, error) {
 		_ = lock.Unlock(ctx)
 		return nil, ctx.Err()
 	case err == nil && lock.Held():
-		return newTerm(ctx, lock, r, e.cfg.Advertise), nil
+		return e.newTerm(ctx, lock, r), nil
 	}
 	if q := (*redlock.QuorumError)(nil); errors.As(err, &q) && q.Contended() {
 		e.uncertainSince = time.Time{}
@@ -178,7 +178,7 @@ func (e *Elector) newLock(r rl.LeaderElectionRecord) *redlock.Lock {
 		record.Timeout{After: c.RenewDeadline, Name: "RenewDeadline"},
 		redlock.WithAutoRenew(every),
 		redlock.WithRenewDeadline(min(max(c.RenewDeadline, every+1), c.Manager.Validity(c.LeaseDuration))),
-		redlock.WithRenewalTimer(e.metrics.observeRenewal))
+		redlock.WithRenewalTimer(e.metrics.ObserveRenewal))
 }
 
 // record returns what is stored with the lease for others to read. With epochs they derive LeaderTransitions from the

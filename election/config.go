@@ -34,12 +34,13 @@ type Config struct {
 
 	// RenewDeadline is the time after the last successful renewal at which a leader that cannot reach Redis gives up its
 	// lease as lost. It must be less than LeaseDuration. The leader gives up earlier if the validity of the lease
-	// (LeaseDuration less clock drift) ends before. Defaults to 10s.
+	// (LeaseDuration less clock drift) ends before. Defaults to 10s, or to two thirds of a LeaseDuration of 10s or less.
 	RenewDeadline time.Duration
 
 	// RetryPeriod is the time between two renewals. It is also the time between two
 	// attempts while Redis cannot be reached, and between two reads of the lease where releases cannot be received.
-	// RenewDeadline must be more than 1.2 times as long. Defaults to 2s.
+	// RenewDeadline must be more than 1.2 times as long. Defaults to 2s, or to a fifth of a RenewDeadline that is
+	// derived or too short for that.
 	RetryPeriod time.Duration
 
 	// Callbacks are client-go's. OnStartedLeading and OnStoppedLeading are required. The package comment says when each is
@@ -78,25 +79,6 @@ type Config struct {
 	// Registerer registers the metrics of this election while Run runs. The package comment lists them. A registry accepts
 	// any number of elections, but each only once. Defaults to no metrics.
 	Registerer prometheus.Registerer
-}
-
-const (
-	defaultLeaseDuration = 15 * time.Second
-	defaultRenewDeadline = 10 * time.Second
-	defaultRetryPeriod   = 2 * time.Second
-)
-
-func (c Config) withDefaults() Config {
-	if c.LeaseDuration == 0 {
-		c.LeaseDuration = defaultLeaseDuration
-	}
-	if c.RenewDeadline == 0 {
-		c.RenewDeadline = defaultRenewDeadline
-	}
-	if c.RetryPeriod == 0 {
-		c.RetryPeriod = defaultRetryPeriod
-	}
-	return c
 }
 
 func (c Config) validate() error {

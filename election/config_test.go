@@ -56,10 +56,10 @@ func TestBadConfigIsReportedByFieldAndValue(t *testing.T) {
 		{"Callbacks.OnStartedLeading", "nil", func(c *Config) { c.Callbacks.OnStartedLeading = nil }},
 		{"Callbacks.OnStoppedLeading", "nil", func(c *Config) { c.Callbacks.OnStoppedLeading = nil }},
 		{"LeaseDuration", "-1s", func(c *Config) { c.LeaseDuration = -time.Second }},
-		{"LeaseDuration", "10s", func(c *Config) { c.LeaseDuration = 10 * time.Second }}, // RenewDeadline is 10s
+		{"LeaseDuration", "10s", func(c *Config) { c.LeaseDuration, c.RenewDeadline = 10*time.Second, 10*time.Second }},
 		{"LeaseDuration", "1000000h", func(c *Config) { c.LeaseDuration = 1000000 * time.Hour }},
 		{"RenewDeadline", "-1s", func(c *Config) { c.RenewDeadline = -time.Second }},
-		{"RenewDeadline", "2.4s", func(c *Config) { c.RenewDeadline = 2400 * time.Millisecond }}, // RetryPeriod is 2s
+		{"RenewDeadline", "2.4s", func(c *Config) { c.RenewDeadline, c.RetryPeriod = 2400*time.Millisecond, 2*time.Second }},
 		{"RetryPeriod", "-1s", func(c *Config) { c.RetryPeriod = -time.Second }},
 		{"LeaseDuration", "6ms", func(c *Config) {
 			c.LeaseDuration, c.RenewDeadline, c.RetryPeriod = 6*time.Millisecond, 5900*time.Microsecond, 4*time.Millisecond

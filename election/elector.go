@@ -14,6 +14,8 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/klog/v2"
 
+	"github.com/ndyakov/go-redlock/internal/leadermetrics"
+	"github.com/ndyakov/go-redlock/internal/leadership"
 	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -40,7 +42,7 @@ type Elector struct {
 	lease     string // namespace/name
 	logger    logr.Logger
 	notifier  leaderNotifier
-	metrics   *metrics // nil without Config.Registerer
+	metrics   *leadermetrics.Metrics // nil without Config.Registerer
 
 	running atomic.Bool
 	delayed atomic.Bool
@@ -57,7 +59,7 @@ type Elector struct {
 
 // New returns a candidate. It does nothing before Run. An error names the field of cfg and its value.
 func New(cfg Config) (*Elector, error) {
-	cfg = cfg.withDefaults()
+	leadership.DefaultDurations(&cfg.LeaseDuration, &cfg.RenewDeadline, &cfg.RetryPeriod)
 	keys, err := record.NewKeys(cfg.Namespace, cfg.Name)
 	if err != nil {
 		return nil, fmt.Errorf("election: Config.%w", err)
@@ -78,7 +80,12 @@ func New(cfg Config) (*Elector, error) {
 	}
 	e.candidate = record.NewCandidate(cfg.Manager, keys, cfg.hasEpochs(), cfg.FenceFloor, e.logger)
 	if cfg.Registerer != nil {
-		e.metrics = newMetrics(e)
+		e.metrics = leadermetrics.New(e.lease, func() *redlock.Lock {
+			if t := e.currentTerm(); t != nil {
+				return t.lock
+			}
+			return nil
+		})
 	}
 	return e, nil
 }
@@ -110,10 +117,10 @@ func (e *Elector) run(ctx context.Context, loop func(*redlock.Watch) error) erro
 	}
 	defer e.running.Store(false)
 	defer e.delayed.Store(false)
-	if err := e.metrics.register(e.cfg.Registerer); err != nil {
+	if err := e.metrics.Register(e.cfg.Registerer); err != nil {
 		return fmt.Errorf("election %s: Config.Registerer refuses the metrics: %w", e.lease, err)
 	}
-	defer e.metrics.unregister(e.cfg.Registerer)
+	defer e.metrics.Unregister(e.cfg.Registerer)
 	defer e.notifier.drain(e.cfg.RetryPeriod)
 
 	w := e.cfg.Manager.Watch(e.candidate.Keys.Lease)

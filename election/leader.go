@@ -64,7 +64,7 @@ func (e *Elector) noteLeader(l Leader) {
 		return
 	}
 	if before.Identity != "" {
-		e.metrics.countTransition()
+		e.metrics.CountTransition()
 	}
 	e.logger.V(1).Info("New leader", "leader", l.Identity, "epoch", l.Epoch)
 }

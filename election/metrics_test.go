@@ -144,8 +144,8 @@ func TestMetricsFitIntoTheRegistryOfControllerRuntime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := e.metrics.register(cfg.Registerer); err != nil {
+	if err := e.metrics.Register(cfg.Registerer); err != nil {
 		t.Error(err)
 	}
-	e.metrics.unregister(cfg.Registerer)
+	e.metrics.Unregister(cfg.Registerer)
 }

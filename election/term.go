@@ -10,6 +10,7 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
+	"github.com/ndyakov/go-redlock/internal/leadership"
 	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -39,18 +40,18 @@ type term struct {
 
 // newTerm returns a term whose context has the values of ctx but does not end with it: lead decides when the work has to
 // stop.
-func newTerm(ctx context.Context, lock *redlock.Lock, r rl.LeaderElectionRecord, advertised string) *term {
+func (e *Elector) newTerm(ctx context.Context, lock *redlock.Lock, r rl.LeaderElectionRecord) *term {
 	t := &term{lock: lock, record: r, epoch: lock.FencingToken(), began: make(chan struct{}), done: make(chan struct{})}
 	t.proclaiming = make(chan struct{}, 1)
 	t.proclaiming <- struct{}{}
 	t.leader = Leader{
 		Identity:    r.HolderIdentity,
 		Epoch:       t.epoch,
-		Advertised:  advertised,
+		Advertised:  e.cfg.Advertise,
 		Since:       r.AcquireTime.Time,
 		Transitions: record.Transitions(t.epoch, r.LeaderTransitions),
 	}
-	t.ctx, t.cancel = context.WithCancelCause(WithEpoch(context.WithoutCancel(ctx), t.epoch))
+	t.ctx, t.cancel = context.WithCancelCause(leadership.With(context.WithoutCancel(ctx), leadership.Term{Epoch: t.epoch, Election: e.lease, Lock: lock}))
 	t.returned, t.markReturned = context.WithCancel(context.Background())
 	return t
 }
@@ -67,18 +68,17 @@ func (t *term) askedToStepDown() bool {
 	}
 }
 
-type epochKey struct{}
-
 // WithEpoch returns a context with an epoch for EpochFrom. Use it for work that does not get the context of its term, and in tests.
 func WithEpoch(ctx context.Context, epoch uint64) context.Context {
-	return context.WithValue(ctx, epochKey{}, epoch)
+	return leadership.With(ctx, leadership.Term{Epoch: epoch})
 }
 
 // EpochFrom returns the epoch of the term for which OnStartedLeading, or the function of Lead, was called with ctx. Send it
-// with every write. The storage should refuse an epoch that is lower than the highest one so far. EpochFrom returns false
-// for any other context without WithEpoch, and with a Redlock Manager without Config.QuorumFencing.
+// with every write. The storage should refuse an epoch that is lower than the highest one so far. It also works with
+// the contexts of a resourcelock.Lock, and so in Reconcile. It returns false for any other context without WithEpoch,
+// and with a Redlock Manager without Config.QuorumFencing.
 func EpochFrom(ctx context.Context) (epoch uint64, ok bool) {
-	epoch, _ = ctx.Value(epochKey{}).(uint64)
+	epoch = leadership.From(ctx).Epoch
 	return epoch, epoch != 0
 }
 
@@ -136,7 +136,7 @@ func (t *term) work(onStartedLeading func(context.Context)) {
 func (e *Elector) endLost(t *term) error {
 	why := t.lock.Err()
 	reason := redlock.ReasonForLoss(why)
-	e.metrics.countLoss(reason)
+	e.metrics.CountLoss(reason)
 	e.logger.Info("Stopped leading: the lease is lost", "epoch", t.epoch, "reason", string(reason), "error", why.Error())
 	return ErrLost
 }

@@ -326,7 +326,7 @@ func TestTermHasOneEpoch(t *testing.T) {
 		a := newCandidate(t, h, server, "a").run()
 		time.Sleep(5 * time.Second)
 		a.link.Cut()
-		server.FastForward(defaultLeaseDuration) // its clock jumps
+		server.FastForward(15 * time.Second) // its clock jumps
 		b := newCandidate(t, h, server, "b").run()
 		time.Sleep(time.Second)
 		b.end()

@@ -9,6 +9,9 @@ import (
 )
 
 const (
+	// watchPoll is the time between two reads where releases cannot be received.
+	watchPoll = 2 * time.Second
+
 	// maxVacantWait is the longest time between two reads while nobody leads: an acquisition is not published.
 	maxVacantWait = time.Second
 
@@ -48,7 +51,7 @@ func Watch(ctx context.Context, m *redlock.Manager, namespace, name string) <-ch
 func watch(ctx context.Context, m *redlock.Manager, key string, send func(Leader)) {
 	w := m.Watch(key)
 	defer w.Close()
-	w.Poll, w.Metadata = pollEvery(defaultRetryPeriod), true
+	w.Poll, w.Metadata = pollEvery(watchPoll), true
 	var last Leader
 	vacantWait := time.Duration(0)
 	for first := true; ; {

@@ -225,26 +225,3 @@ func TestSubscriptionsThatEndAtOnceBecomeRare(t *testing.T) {
 		})
 	}
 }
-
-// More commands than may be in flight wait for their turn.
-func TestThousandsOfLeasesAtOnceOverAnAutoPipeline(t *testing.T) {
-	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
-		p := w.instance(t, redlock.Config{Attempts: 1}, func(c *redis.Client) redlock.Node { return piped(t, c.AutoPipeline) })
-		p.warmUp(t)
-		p.links[0].Delay(bubble.Both, 5*time.Millisecond)
-		locks := p.locks(6000)
-		for _, err := range tryAll(t, locks) {
-			must(t, err)
-		}
-		released := make(chan error)
-		for _, l := range locks {
-			async(t, func() { released <- l.Unlock(context.Background()) })
-		}
-		for range locks {
-			must(t, <-released)
-		}
-		if n := len(w[0].Keys()); n > 0 {
-			t.Errorf("%d keys are left", n)
-		}
-	})
-}

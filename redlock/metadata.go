@@ -66,19 +66,6 @@ func (l *Lock) SetMetadata(ctx context.Context, metadata string) error {
 	}
 }
 
-// collectVotes counts the nodes that answer 1 as granted. It fails only when ctx or the manager ends.
-func (ph *phase) collectVotes(ctx context.Context) (*votes, error) {
-	v := &ph.votes
-	err := ph.collect(ctx, ph.timeout, func(a answer) bool {
-		if transport.IsWrongType(a.err) {
-			a.err = nil // another program has overwritten the key
-		}
-		return v.Count(a.node, a.value == int64(1), a.err) != quorum.Undecided
-	})
-	v.Close(ph.unanswered)
-	return v, err
-}
-
 // replacedMetadata is metadata that was set after the acquisition. Because of the revision, a late command does not replace newer
 // metadata, and readers know which node has the latest.
 type replacedMetadata struct {

@@ -20,15 +20,6 @@ var nodeKinds = map[string]func(t *testing.T, s *redistest.Server, proxy string)
 	"universal": universal,
 	"ring":      ring,
 	"cluster":   func(t *testing.T, s *redistest.Server, proxy string) redlock.Node { return cluster(t, s, proxy) },
-	"auto-pipelining": func(t *testing.T, _ *redistest.Server, proxy string) redlock.Node {
-		return piped(t, dial(t, proxy, retrying).AutoPipeline)
-	},
-	"asynchronous auto-pipelining": func(t *testing.T, _ *redistest.Server, proxy string) redlock.Node {
-		return piped(t, dial(t, proxy, retrying).AsyncAutoPipeline)
-	},
-	"auto-pipelining cluster": func(t *testing.T, s *redistest.Server, proxy string) redlock.Node {
-		return piped(t, cluster(t, s, proxy).AutoPipeline)
-	},
 	"no more than a node": func(t *testing.T, _ *redistest.Server, proxy string) redlock.Node {
 		return struct{ redlock.Node }{dial(t, proxy, retrying)}
 	},
@@ -58,13 +49,6 @@ func cluster(t *testing.T, s *redistest.Server, proxy string) *redis.ClusterClie
 	})
 	t.Cleanup(func() { _ = c.Close() })
 	return c
-}
-
-func piped(t *testing.T, make func() (*redis.AutoPipeliner, error)) redlock.Node {
-	ap, err := make()
-	must(t, err)
-	t.Cleanup(func() { _ = ap.Close() })
-	return ap
 }
 
 // startFor starts a server for a kind of node.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
@@ -39,18 +38,9 @@ func (m *Manager) RequestRelease(ctx context.Context, key string) error {
 	if s.isBare() {
 		return failed(opRequestRelease, key, ErrBareLease)
 	}
-	ph := m.broadcast(ctx, func(_ *peer, c *transport.Command) { c.CallScript(wire.Request, []any{key}, s.leadingToken) })
-	v, err := ph.collectVotes(ctx)
-	switch {
-	case err != nil:
-		return failed(opRequestRelease, key, err)
-	case v.Verdict() == quorum.Granted:
-		return nil
-	case v.Verdict() == quorum.Refused:
-		return failed(opRequestRelease, key, ErrNotHeld)
-	default:
-		return v.error(opRequestRelease, key, ErrInconclusive)
-	}
+	return m.ask(ctx, opRequestRelease, key, ErrNotHeld, func(_ *peer, c *transport.Command) {
+		c.CallScript(wire.Request, []wire.Arg{key}, s.leadingToken)
+	})
 }
 
 // isBare reports whether the value of the lease is only the token.
@@ -96,4 +86,25 @@ func (t *term) noteReleaseRequest() {
 	if t.request.notify != nil {
 		close(t.request.notify)
 	}
+}
+
+// Supersede is for a holder that finds a higher fencing token in its resource, such as one restored from a backup. If Redis
+// confirms that this Lock still has the lease, the next lease gets a token above that one, and ReleaseRequested is closed.
+// Otherwise the error is ErrLockLost, ErrNotHeld or ErrInconclusive.
+func (l *Lock) Supersede(ctx context.Context, token uint64) error {
+	const op = "supersede"
+	if l.opts.counterKey == "" {
+		return invalid("the counter", `""`, "Supersede needs WithFencingToken or WithQuorumFencing")
+	}
+	t, s := l.current()
+	if s != held {
+		return failed(op, l.key, s.cause())
+	}
+	err := l.m.ask(ctx, op, l.key, ErrLockLost, func(_ *peer, c *transport.Command) {
+		c.CallScript(wire.Raise, []wire.Arg{l.keyArg, l.opts.counterKey}, t.lease.tokenArg, token)
+	})
+	if err == nil {
+		t.noteReleaseRequest()
+	}
+	return err
 }

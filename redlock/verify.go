@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/ndyakov/go-redlock/redlock/internal/inspect"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // Verify checks whether the nodes are set up to keep leases. It returns nil if they are. Otherwise it joins an error for every
@@ -80,4 +82,17 @@ func (m *Manager) Inspect(ctx context.Context) (Verdict, error) {
 		return Verdict{}, fmt.Errorf("redlock: verify: %w", err)
 	}
 	return Verdict(v), nil
+}
+
+// Probe returns nil if a majority of the nodes would grant the lease at key when it is free, and otherwise why not: a wrong
+// password, a user without these keys, a server that is full or read-only. It does not disturb a holder. counterKey may be "".
+func (m *Manager) Probe(ctx context.Context, key, counterKey string) error {
+	keys := []wire.Arg{key}
+	if counterKey != "" {
+		keys = append(keys, counterKey)
+	}
+	return m.ask(ctx, "probe", key, errors.New("the key or its counter has another type"), func(_ *peer, c *transport.Command) {
+		c.CallScript(wire.Probe, keys)
+		c.Retryable, c.Replicated = true, true
+	})
 }

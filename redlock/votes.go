@@ -1,6 +1,7 @@
 package redlock
 
 import (
+	"context"
 	"errors"
 
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
@@ -66,3 +67,36 @@ func (v *votes) error(operation, key string, cause error) *QuorumError {
 
 // errUnanswered is the error of a node that is released in the background.
 var errUnanswered = errors.New("it has not answered yet, and is still being asked")
+
+// collectVotes counts the nodes that answer 1 as granted. It fails only when ctx or the manager ends.
+func (ph *phase) collectVotes(ctx context.Context) (*votes, error) {
+	v := &ph.votes
+	err := ph.collect(ctx, ph.timeout, func(a answer) bool {
+		if transport.IsWrongType(a.err) {
+			a.err = nil // another program has overwritten the key
+		}
+		if c := &ph.commands[a.node]; a.err == nil && c.Replicated {
+			a.err = c.Unconfirmed()
+		}
+		return v.Count(a.node, a.value == int64(1), a.err) != quorum.Undecided
+	})
+	v.Close(ph.unanswered)
+	return v, err
+}
+
+// ask sends a script to all nodes. It returns nil if a majority answers 1, and refused if a majority cannot.
+func (m *Manager) ask(ctx context.Context, op, key string, refused error, prepare func(*peer, *transport.Command)) error {
+	if err := m.checkReady(ctx); err != nil {
+		return failed(op, key, err)
+	}
+	switch v, err := m.broadcast(ctx, prepare).collectVotes(ctx); {
+	case err != nil:
+		return failed(op, key, err)
+	case v.Verdict() == quorum.Granted:
+		return nil
+	case v.Verdict() == quorum.Refused:
+		return failed(op, key, refused)
+	default:
+		return v.error(op, key, ErrInconclusive)
+	}
+}

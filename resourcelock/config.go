@@ -8,6 +8,7 @@ import (
 	"github.com/go-logr/logr"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
+	"github.com/ndyakov/go-redlock/internal/leadermetrics"
 	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -70,7 +71,8 @@ func New(cfg Config) (*Lock, error) {
 		}
 	}
 	l := &Lock{cfg: cfg, transitions: -1}
-	l.contexts = make(map[*context.CancelCauseFunc]error)
+	l.contexts = make(map[*workContext]struct{})
+	l.metrics = leadermetrics.New(l.Describe(), l.leadingLock)
 	l.log = cfg.Logger.WithValues("lease", l.Describe(), "identity", cfg.Identity)
 	l.candidate = record.NewCandidate(cfg.Manager, keys, cfg.hasEpochs(), cfg.FenceFloor, l.log)
 	return l, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/ndyakov/go-redlock/internal/leadership"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -15,7 +16,7 @@ import (
 //
 // A lease that the elector has acquired without leading, as in a MultiLock that lacks the other one, does not cancel it.
 //
-// The CancelFunc releases the resources of the context.
+// Once the elector leads, election.EpochFrom returns the epoch of its term. The CancelFunc releases the resources of the context.
 func (l *Lock) Context(parent context.Context) (context.Context, context.CancelFunc) {
 	return l.newContext(parent, nil)
 }
@@ -23,9 +24,12 @@ func (l *Lock) Context(parent context.Context) (context.Context, context.CancelF
 // BaseContext is for manager.Options.BaseContext of controller-runtime: it ends the contexts of all Runnables as soon as the
 // lease of a leader is lost, those of reconcilers, webhooks, probes and metrics included. Otherwise the manager first waits for
 // the Runnables that do not need leader election, for GracefulShutdownTimeout at most. Runnables should return nil when their
-// context ends: the manager's Start returns the first error.
-func (l *Lock) BaseContext() context.Context {
-	base, _ := l.newContext(context.Background(), ErrSteppedDown) // the manager then stops its Runnables in order
+// context ends: the manager's Start returns the first error. With it, election.EpochFrom works in Reconcile.
+func (l *Lock) BaseContext() context.Context { return l.BaseContextFrom(context.Background()) }
+
+// BaseContextFrom is BaseContext for a program that has a base context of its own.
+func (l *Lock) BaseContextFrom(parent context.Context) context.Context {
+	base, _ := l.newContext(parent, ErrSteppedDown) // the manager then stops its Runnables in order
 	return base
 }
 
@@ -44,6 +48,13 @@ func (l *Lock) Start(ctx context.Context) error {
 // NeedLeaderElection returns false: a manager starts the lock whether or not it leads.
 func (l *Lock) NeedLeaderElection() bool { return false }
 
+// workContext is the context of work that belongs to the current term, or to the next.
+type workContext struct {
+	leadership.Pending
+	cancel   context.CancelCauseFunc
+	survives error // a cause that does not end it, or nil
+}
+
 // newContext returns a copy of parent that cancelContexts ends, for every cause but the one that it survives.
 func (l *Lock) newContext(parent context.Context, survives error) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(parent)
@@ -54,10 +65,14 @@ func (l *Lock) newContext(parent context.Context, survives error) (context.Conte
 		cancel(redlock.ErrLockLost)
 		return ctx, func() {}
 	}
-	l.contexts[&cancel] = survives
-	return ctx, func() {
+	work := &workContext{Pending: leadership.Pending{Context: ctx}, cancel: cancel, survives: survives}
+	if t := l.term; t != nil && t.led {
+		work.Begin(l.describeTerm(t))
+	}
+	l.contexts[work] = struct{}{}
+	return work, func() {
 		l.mu.Lock()
-		delete(l.contexts, &cancel)
+		delete(l.contexts, work)
 		l.mu.Unlock()
 		cancel(context.Canceled)
 	}
@@ -75,10 +90,14 @@ func (l *Lock) cancelContexts(t *term, cause error) bool {
 }
 
 func (l *Lock) cancelContextsLocked(cause error) {
-	for cancel, survives := range l.contexts {
-		if cause != survives {
-			(*cancel)(cause)
-			delete(l.contexts, cancel)
+	for work := range l.contexts {
+		if cause != work.survives {
+			work.cancel(cause)
+			delete(l.contexts, work)
 		}
 	}
+}
+
+func (l *Lock) describeTerm(t *term) leadership.Term {
+	return leadership.Term{Epoch: t.lock.FencingToken(), Election: l.Describe(), Lock: t.lock}
 }

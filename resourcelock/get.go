@@ -142,7 +142,7 @@ func (o *observation) setExpiry(before time.Time, ttl time.Duration) {
 func (l *Lock) noteHolder(o *observation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.transitions = o.record.LeaderTransitions
+	l.noteTerm(o.record, o.epoch)
 	if l.cfg.checkTTL(o.ttl) == nil {
 		l.holderTTL = o.ttl
 	}

@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+	"github.com/prometheus/client_golang/prometheus"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
+	"github.com/ndyakov/go-redlock/internal/leadermetrics"
 	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -23,19 +25,21 @@ type Lock struct {
 	cfg       Config
 	candidate *record.Candidate
 	log       logr.Logger
+	metrics   *leadermetrics.Metrics
 
 	endsWork atomic.Bool          // Context, BaseContext or Start is in use
 	stopped  atomic.Pointer[term] // the last one in which the elector stopped leading, until endDelay
 
-	mu          sync.Mutex                         // never held across the network
-	term        *term                              // the current one, or a lost one in which the elector has not stopped leading yet
-	contexts    map[*context.CancelCauseFunc]error // with the cause that each survives, if any
-	electorTTL  time.Duration                      // of the last attempt to acquire
-	holderTTL   time.Duration                      // of the last observed term
-	transitions int                                // the last observed LeaderTransitions; -1 before the first term
-	reported    *observation                       // returned by the last Get
-	reportedTo  <-chan struct{}                    // Done of the context of that Get: an elector uses one context until it leads
-	pausedUntil time.Time                          // this candidate does not acquire the lease before
+	mu          sync.Mutex                // never held across the network
+	term        *term                     // the current one, or a lost one in which the elector has not stopped leading yet
+	contexts    map[*workContext]struct{} // that have not ended
+	lastTerm    string                    // who was last observed to lead, and since when
+	electorTTL  time.Duration             // of the last attempt to acquire
+	holderTTL   time.Duration             // of the last observed term
+	transitions int                       // the last observed LeaderTransitions; -1 before the first term
+	reported    *observation              // returned by the last Get
+	reportedTo  <-chan struct{}           // Done of the context of that Get: an elector uses one context until it leads
+	pausedUntil time.Time                 // this candidate does not acquire the lease before
 }
 
 var _ rl.Interface = (*Lock)(nil)
@@ -54,6 +58,9 @@ func (l *Lock) Epoch() uint64 {
 	}
 	return 0
 }
+
+// Collector returns the metrics of this candidate for a Prometheus registry. They are those of package election.
+func (l *Lock) Collector() prometheus.Collector { return l.metrics }
 
 // Proclaim replaces the value that this candidate advertises while it leads. Term and epoch stay the same. The next term begins
 // with Config.Advertise again.

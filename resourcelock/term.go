@@ -3,6 +3,8 @@ package resourcelock
 import (
 	"context"
 	"errors"
+	"fmt"
+	"sync/atomic"
 	"time"
 
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
@@ -14,6 +16,8 @@ import (
 type term struct {
 	lock   *redlock.Lock
 	record rl.LeaderElectionRecord // stored with the lease
+
+	unrenewed atomic.Bool // the last renewal has failed
 
 	// Guarded by Lock.mu.
 	led       bool          // the elector has reported that it leads: a loss ends its work
@@ -46,7 +50,7 @@ func (l *Lock) beginTerm(t *term) {
 	defer l.mu.Unlock()
 	t.renewedAt = time.Now()
 	l.term = t
-	l.transitions = t.record.LeaderTransitions
+	l.noteTerm(t.record, t.lock.FencingToken())
 }
 
 // noteLeading notes that the elector has reported that it leads, and watches for the loss of the lease, which may have happened
@@ -65,6 +69,28 @@ func (l *Lock) noteLeading() {
 		}
 	})
 	t.led, t.unwatch = true, func() { stop(); cancel() }
+	for work := range l.contexts {
+		work.Begin(l.describeTerm(t))
+	}
+}
+
+// leadingLock returns the Lock of the term in which the elector leads, or nil.
+func (l *Lock) leadingLock() *redlock.Lock {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if t := l.term; t.held() && t.led {
+		return t.lock
+	}
+	return nil
+}
+
+// noteTerm notes who leads. The caller holds l.mu.
+func (l *Lock) noteTerm(r rl.LeaderElectionRecord, epoch uint64) {
+	id := fmt.Sprint(r.HolderIdentity, epoch, r.AcquireTime.Unix())
+	if l.lastTerm != "" && l.lastTerm != id {
+		l.metrics.CountTransition()
+	}
+	l.lastTerm, l.transitions = id, r.LeaderTransitions
 }
 
 // noteRenewal notes a renewal of t, and reports whether the elector leads.
@@ -112,6 +138,11 @@ func (l *Lock) endTerm(t *term, cause error) {
 	if t.led {
 		t.unwatch()
 		l.cancelContextsLocked(cause)
+	}
+	if t.led && errors.Is(t.lock.Err(), redlock.ErrLockLost) {
+		l.metrics.CountLoss(redlock.ReasonForLoss(t.lock.Err()))
+	} else if t.led && t.unrenewed.Load() { // client-go has given up first
+		l.metrics.CountLoss(redlock.LossUnreachable)
 	}
 }
 

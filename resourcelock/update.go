@@ -69,7 +69,7 @@ func (l *Lock) acquire(ctx context.Context, ler rl.LeaderElectionRecord) error {
 	t := &term{record: ler, ttl: ttl}
 	t.lock = l.candidate.NewLock(ttl, record.Encode(ler, l.cfg.Advertise),
 		record.Timeout{After: callTimeout(ttl), Name: "a third of the lease duration"},
-		redlock.WithRenewDeadline(l.cfg.Manager.Validity(ttl)))
+		redlock.WithRenewDeadline(l.cfg.Manager.Validity(ttl)), redlock.WithRenewalTimer(l.metrics.ObserveRenewal))
 	bounded, cancel := context.WithTimeout(ctx, 2*callTimeout(ttl)) // for FenceFloor, and for Redis
 	defer cancel()
 	if err = t.lock.TryLock(bounded); l.cfg.FastHandover && redlock.DelayOf(err) > 0 {
@@ -92,7 +92,8 @@ func (l *Lock) renew(ctx context.Context, t *term, ler rl.LeaderElectionRecord) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout(ttl))
 	defer cancel()
-	if err := t.lock.Extend(ctx, ttl); err != nil {
+	err = t.lock.Extend(ctx, ttl)
+	if t.unrenewed.Store(err != nil && !errors.Is(err, context.Canceled)); err != nil {
 		return l.wrap("renewing", err)
 	}
 	led := l.noteRenewal(t, ttl)

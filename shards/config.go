@@ -11,6 +11,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/leadership"
 	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -70,19 +71,8 @@ type Config struct {
 // maxShards bounds the size of an entry, so that it fits into an announcement.
 const maxShards = 10_000
 
-// The defaults of election.Config.
-const (
-	defaultLeaseDuration = 15 * time.Second
-	defaultRetryPeriod   = 2 * time.Second
-)
-
 func (c Config) withDefaults() (Config, error) {
-	if c.LeaseDuration == 0 {
-		c.LeaseDuration = defaultLeaseDuration
-	}
-	if c.RetryPeriod == 0 {
-		c.RetryPeriod = defaultRetryPeriod
-	}
+	leadership.DefaultDurations(&c.LeaseDuration, &c.RenewDeadline, &c.RetryPeriod)
 	if c.Identity == "" {
 		var err error
 		if c.Identity, err = record.DefaultIdentity(); err != nil {

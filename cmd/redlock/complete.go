@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 )
@@ -16,9 +15,7 @@ func (g *globals) completeName(cmd *cobra.Command, args []string, _ string) (nam
 	if len(args) > 0 || g.prepare(cmd, nil) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	if redis, ok := cmd.Root().PersistentFlags().Lookup("redis").Value.(pflag.SliceValue); ok { // when it completes, cobra parses the flags twice
-		_ = redis.Replace(slices.Compact(slices.Sorted(slices.Values(redis.GetSlice()))))
-	}
+	g.redis.DropRepeated() // when it completes, cobra parses the flags twice
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	c, err := g.open(ctx)

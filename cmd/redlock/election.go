@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ndyakov/go-redlock/cmd/redlock/internal/connect"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -34,7 +34,7 @@ type leaseOnNode struct {
 	Epoch     uint64  `json:"epoch,omitempty"`
 	Left      seconds `json:"leftSeconds,omitempty"`
 	Error     string  `json:"error,omitempty"`
-	SilentFor seconds `json:"silentForSeconds,omitempty"` // see connect.NodeState
+	SilentFor seconds `json:"silentForSeconds,omitempty"` // see conn.NodeState
 	NoticedBy string  `json:"noticedBy,omitempty"`        // the first machine that noticed
 }
 
@@ -79,9 +79,9 @@ func refuseOtherType(ctx context.Context, m *redlock.Manager, key string) error 
 
 // reader reads the state of elections, from the majority and from each node.
 type reader struct {
-	*connect.Connection
-	each  connect.ManagersByNode
-	nodes []connect.NodeState
+	*conn.Connection
+	each  conn.ManagersByNode
+	nodes []conn.NodeState
 }
 
 // openReader connects to Redis. The caller closes the reader.
@@ -94,7 +94,7 @@ func (g *globals) openReader(ctx context.Context) (*reader, error) {
 	if len(c.Nodes) > 1 {
 		r.nodes = c.NodeStates(ctx)
 	}
-	if r.each, err = connect.NewManagersByNode(c.Nodes); err != nil {
+	if r.each, err = conn.NewManagersByNode(c.Nodes); err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -179,7 +179,7 @@ func (r *reader) readNodes(ctx context.Context, key string, s electionStatus) []
 	return nodes
 }
 
-func silent(s connect.NodeState, err error) leaseOnNode {
+func silent(s conn.NodeState, err error) leaseOnNode {
 	return leaseOnNode{
 		Node: s.Node, State: nodeSilent, Error: strings.Join(strings.Fields(err.Error()), " "),
 		SilentFor: seconds(s.SilentFor), NoticedBy: s.NoticedBy,

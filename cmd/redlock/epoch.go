@@ -12,7 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/spf13/cobra"
 
-	"github.com/ndyakov/go-redlock/cmd/redlock/internal/connect"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/internal/record"
 )
 
@@ -64,7 +64,7 @@ The exit code is 0 only if it succeeds on every node; it is safe to repeat.`,
 }
 
 // raiseCounters returns an entry for each node, also with an error. A floor of 0 only reads.
-func raiseCounters(ctx context.Context, nodes []connect.Node, key string, floor uint64) ([]nodeCounter, error) {
+func raiseCounters(ctx context.Context, nodes []conn.Node, key string, floor uint64) ([]nodeCounter, error) {
 	counters, errs := make([]nodeCounter, len(nodes)), make([]error, len(nodes))
 	var group sync.WaitGroup
 	for i, n := range nodes {
@@ -88,7 +88,7 @@ if #last > #floor or #last == #floor and last >= floor then return last end
 redis.call('SET', KEYS[1], floor)
 return floor`
 
-func raiseCounter(ctx context.Context, n connect.Node, key string, floor uint64) (uint64, error) {
+func raiseCounter(ctx context.Context, n conn.Node, key string, floor uint64) (uint64, error) {
 	text, err := n.Client.Eval(ctx, raiseScript, []string{key}, floor).Text()
 	if err != nil && !redis.HasErrorPrefix(err, "WRONGTYPE") {
 		if !errors.As(err, new(redis.Error)) {

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ndyakov/go-redlock/cmd/redlock/internal/connect"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -47,7 +47,7 @@ func exitCode(err error) int {
 		return int(status)
 	case errors.As(err, &e):
 		return e.code
-	case errors.Is(err, connect.ErrUnreachable), errors.Is(err, redlock.ErrInconclusive):
+	case errors.Is(err, conn.ErrUnreachable), errors.Is(err, redlock.ErrInconclusive):
 		return exitUnreachable
 	default:
 		return exitFailure

@@ -5,18 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 
 	"github.com/go-logr/logr"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/ndyakov/go-redlock/cmd/redlock/internal/connect"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 )
 
 // globals has the flags that all subcommands share. Each subcommand has its own file with a constructor, newXCommand(g
 // *globals), which newRootCommand calls.
 type globals struct {
-	redis     connect.Flags
+	redis     conn.Flags
 	namespace string
 	config    string
 	logLevel  string
@@ -37,7 +38,7 @@ func (g *globals) addTo(flags *pflag.FlagSet) {
 
 // prepare completes the flags from the environment and the configuration file. It runs before every subcommand.
 func (g *globals) prepare(cmd *cobra.Command, _ []string) error {
-	flags := cmd.Root().PersistentFlags()
+	flags, known := settingsOf(cmd), settingsOf(cmd.Root().Commands()...)
 	if err := g.redis.CheckCommandLine(flags); err != nil {
 		return err
 	}
@@ -45,20 +46,25 @@ func (g *globals) prepare(cmd *cobra.Command, _ []string) error {
 		return err
 	}
 	g.redis.PreferPasswordVariables(flags)
-	if err := readConfig(flags, g.config); err != nil {
-		return err
+	if g.config != "" {
+		if err := readConfig(flags, known, g.config); err != nil {
+			return fmt.Errorf("--config is %q: %w", g.config, err)
+		}
 	}
 	if err := g.setLogLevel(g.logLevel); err != nil {
 		return err
 	}
 	options := &slog.HandlerOptions{Level: &g.level}
-	switch g.logFormat {
+	switch strings.ToLower(g.logFormat) {
 	case "text":
 		g.log = logr.FromSlogHandler(slog.NewTextHandler(cmd.ErrOrStderr(), options))
 	case "json":
 		g.log = logr.FromSlogHandler(slog.NewJSONHandler(cmd.ErrOrStderr(), options))
 	default:
 		return fmt.Errorf("--log-format is %q: it can be text or json", g.logFormat)
+	}
+	if unknown := unknownVariables(known); len(unknown) > 0 && !flags.Changed("once") && !flags.Changed("no-wait") { // cron would mail it
+		g.log.Info("Ignoring variables that are no settings", "variables", unknown)
 	}
 	if cmd.Name() != "run" { // which passes all signals on
 		endAtNextSignal(cmd.Context())
@@ -68,16 +74,16 @@ func (g *globals) prepare(cmd *cobra.Command, _ []string) error {
 }
 
 // open connects to Redis. The caller closes the connection.
-func (g *globals) open(ctx context.Context) (*connect.Connection, error) {
+func (g *globals) open(ctx context.Context) (*conn.Connection, error) {
 	c, err := g.redis.Open(ctx, g.log)
-	if err != nil && !errors.Is(err, connect.ErrUnreachable) {
+	if err != nil && !errors.Is(err, conn.ErrUnreachable) {
 		return nil, usageError(err)
 	}
 	return c, err
 }
 
 func (g *globals) setLogLevel(name string) error {
-	level, ok := map[string]slog.Level{"error": slog.LevelError, "info": slog.LevelInfo, "debug": slog.LevelDebug}[name]
+	level, ok := map[string]slog.Level{"error": slog.LevelError, "info": slog.LevelInfo, "debug": slog.LevelDebug}[strings.ToLower(name)]
 	if !ok {
 		return fmt.Errorf("--log-level is %q: it can be error, info or debug", name)
 	}

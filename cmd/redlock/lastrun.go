@@ -7,7 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/ndyakov/go-redlock/cmd/redlock/internal/connect"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 )
 
 // lastRunTTL is how long Redis keeps the last run of a job. The age of the run follows from the remaining TTL, so no clocks of
@@ -21,16 +21,16 @@ type lastRun struct {
 }
 
 // writeLastRun stores a finished run on a majority of the nodes. The caller holds the lease.
-func writeLastRun(ctx context.Context, c *connect.Connection, key, by string, ago time.Duration) error {
-	_, err := connect.OnMajority(ctx, c, func(ctx context.Context, n connect.Node) (string, error) {
+func writeLastRun(ctx context.Context, c *conn.Connection, key, by string, ago time.Duration) error {
+	_, err := conn.OnMajority(ctx, c, func(ctx context.Context, n conn.Node) (string, error) {
 		return n.Client.Set(ctx, key, by, max(lastRunTTL-ago, time.Millisecond)).Result()
 	})
 	return err
 }
 
 // readLastRun returns the latest run that is stored on a majority of the nodes, or nil. The caller holds the lease.
-func readLastRun(ctx context.Context, c *connect.Connection, key string) (last *lastRun, err error) {
-	runs, err := connect.OnMajority(ctx, c, func(ctx context.Context, n connect.Node) (*lastRun, error) {
+func readLastRun(ctx context.Context, c *conn.Connection, key string) (last *lastRun, err error) {
+	runs, err := conn.OnMajority(ctx, c, func(ctx context.Context, n conn.Node) (*lastRun, error) {
 		left, err := n.Client.PTTL(ctx, key).Result()
 		if err != nil || left < 0 {
 			return nil, err

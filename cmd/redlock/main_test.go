@@ -18,7 +18,7 @@ import (
 )
 
 // role has the test binary be something else than a test.
-const role = "REDLOCK_TEST_ROLE"
+const role = "TEST_ROLE_OF_REDLOCK"
 
 func TestMain(m *testing.M) {
 	if runWatchdog() {

@@ -12,12 +12,11 @@ import (
 
 const rootHelp = `Run a command on one machine at a time, and see who leads.
 
-You can also set the flags that all commands share as environment variables or in a
-configuration file. For --password-file FILE, set REDLOCK_PASSWORD_FILE=FILE, or write the
+You can also set the shared flags, and those of run, sidecar and ui, as environment variables
+or in a configuration file. For --password-file FILE, set REDLOCK_PASSWORD_FILE=FILE, or write the
 line "password-file: FILE". Flags override variables, and variables override the file.
 
-REDLOCK_REDIS and "redis" in the file take several addresses, separated by spaces.
-host:port can also be separated by commas.
+REDLOCK_REDIS and "redis" in the file take several addresses, separated by spaces or commas.
 
 Passwords come from REDLOCK_PASSWORD, from --password-file, or from the URL in
 REDLOCK_REDIS or in the configuration file. They are refused on the command line, where

@@ -390,3 +390,16 @@ func TestStepDownEndsAStubbornCommandAfterTheGrace(t *testing.T) {
 		t.Errorf("exit code %d", code)
 	}
 }
+
+func TestVariablesSetTheFlagsOfRun(t *testing.T) {
+	file := write(t, "")
+	args := []string{"run", "job", "--embedded", "--once", "--", "sh", "-c", "printf %s $REDLOCK_IDENTITY >" + file}
+	t.Setenv("REDLOCK_IDENTITY", "web-1\n")
+	t.Setenv("REDLOCK_LOG_LEVEL", "ERROR")
+	code, _, stderr := runLine(t, args...)
+	if identity, _ := os.ReadFile(file); code != 0 || string(identity) != "web-1" {
+		t.Errorf("exit code %d as %q: %s", code, identity, stderr)
+	}
+	t.Setenv("REDLOCK_LEASE_DURATION", "5ms")
+	wantFailure(t, args, exitUsage, "--lease-duration is 5ms")
+}

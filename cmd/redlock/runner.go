@@ -20,7 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/tools/leaderelection"
 
-	"github.com/ndyakov/go-redlock/cmd/redlock/internal/connect"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/watchdog"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/backoff"
@@ -41,7 +41,7 @@ func runWatchdog() bool {
 type runner struct {
 	runOptions
 	g     *globals
-	redis *connect.Connection
+	redis *conn.Connection
 	lease string // namespace/name
 	args  []string
 

@@ -65,6 +65,10 @@ func TestBadSettingsAreNamedAndNotQuoted(t *testing.T) {
 	for _, c := range []struct{ variable, value, file, want string }{
 		{variable: "REDLOCK_TIMEOUT", value: "tulip", want: "REDLOCK_TIMEOUT"},
 		{variable: "REDLOCK_REDIS", value: "redis://a:%tulip@b", want: "--redis"},
+		{variable: "REDLOCK_TIMEOUT", value: "5", want: `REDLOCK_TIMEOUT is "5": write a number with a unit`},
+		{variable: "REDLOCK_REDIS", value: "host:6379,password=tulip,ssl=False", want: "give the password separately"},
+		{file: "user: a\ntls: true\nredis: tulip: b", want: "line 3"},
+		{file: "user: a\n---\nnamespace: tulip", want: "several YAML documents"},
 		{file: "tulip", want: "not a YAML object"},
 		{file: "timeout: tulip", want: "timeout"},
 		{file: "timeout: {tulip: 1}", want: "timeout"},

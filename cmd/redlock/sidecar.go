@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/sidecar"
+	"github.com/ndyakov/go-redlock/internal/leadership"
 	"github.com/ndyakov/go-redlock/internal/record"
 )
 
@@ -78,6 +79,7 @@ func newSidecarCommand(g *globals) *cobra.Command {
 			c.NoteSilentNodes()
 			e.Manager, e.Namespace, e.Name, e.Logger = c.Manager, g.namespace, args[0], g.log
 			e.QuorumFencing = true
+			leadership.DefaultDurations(&e.LeaseDuration, &e.RenewDeadline, &e.RetryPeriod)
 			cfg.Registry = prometheus.NewRegistry()
 			cfg.Registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 			s, err := sidecar.New(cfg)
@@ -103,8 +105,8 @@ func newSidecarCommand(g *globals) *cobra.Command {
 	flags.StringVar(&e.Identity, "identity", "", "`name` of this candidate (default: the host's, which in a Pod is the Pod's)")
 	flags.StringVar(&e.Advertise, "advertise", "", "`text` to publish while this candidate leads, such as the address of its Pod")
 	flags.DurationVar(&e.LeaseDuration, "lease-duration", 15*time.Second, "how long a lease lasts if it is not renewed")
-	flags.DurationVar(&e.RenewDeadline, "renew-deadline", 10*time.Second, "how long a leader that cannot renew the lease continues")
-	flags.DurationVar(&e.RetryPeriod, "retry-period", 2*time.Second, "time between two renewals")
+	flags.DurationVar(&e.RenewDeadline, "renew-deadline", 0, "how long a leader that cannot renew the lease continues (default 10s, or less for a short lease)")
+	flags.DurationVar(&e.RetryPeriod, "retry-period", 0, "time between two renewals (default 2s, or less for a short lease)")
 	flags.DurationVar(&cfg.DoneTimeout, "done-timeout", 20*time.Second, "how long a leader that stops waits for its work to end")
 	flags.StringVar(&label, "label-pod", "", "`key` of a label for this Pod while it leads; its value is the name of the election")
 	return cmd

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -77,15 +78,7 @@ func (c *crew) command(name string) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	args := []string{"--replica", "--identity", name, "--redis", c.redis, "--namespace", c.namespace, "--name", c.name,
-		"--lease-duration", c.leaseDuration.String(), "--renew-deadline", c.renewDeadline.String(),
-		"--retry-period", c.retryPeriod.String(), "--kubeconfig", c.kubeconfig}
-	if c.redisTLS {
-		args = append(args, "--redis-tls")
-	}
-	if c.verbose {
-		args = append(args, "--verbose")
-	}
+	args := slices.Concat(c.args, []string{"--replica", "--identity", name, "--name", c.name})
 	cmd := exec.Command(binary, args...)
 	cmd.Env = append(os.Environ(), fromDemo+"=1")
 	return cmd, nil

@@ -13,13 +13,14 @@ import (
 
 	"github.com/alicebob/miniredis/v2"
 
+	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
 // demo starts and stops replicas, and prints what happens. It checks each step against the events of the replicas.
 type demo struct {
 	options
-	redis *servers
+	redis servers
 	store *store // nil with Redlock
 	crew  *crew
 	began time.Time
@@ -30,28 +31,32 @@ type demo struct {
 
 func runDemo(ctx context.Context, o options) (err error) {
 	interrupted := ctx
-	where := o.redis
+	where := ""
 	var embedded *miniredis.Miniredis
-	if o.redis == "" {
+	if len(o.leader.Redis.Addresses) == 0 {
 		if embedded, err = startEmbedded(); err != nil {
 			return err
 		}
 		defer embedded.Close()
-		o.redis, where = embedded.Addr(), "embedded in this process, "+embedded.Addr()
+		o.leader.Redis, where = connect.Config{Addresses: []string{embedded.Addr()}}, "embedded in this process, "
+		o.args = append(o.args, "--redis", embedded.Addr())
+	}
+	if err := o.leader.Redis.ReadEnvironment(); err != nil {
+		return err
 	}
 	o.name += "-" + strings.ToLower(rand.Text()[:8]) // runs on one Redis do not disturb each other
 
 	d := &demo{options: o, began: time.Now(), embedded: embedded}
-	if d.redis, err = connect(o); err != nil {
+	if d.redis.Connection, err = connect.Open(o.leader.Redis); err != nil {
 		return err
 	}
-	defer d.redis.close()
+	defer d.redis.Close()
 	if err := d.redis.ping(ctx); err != nil {
 		return err
 	}
 	d.store = d.redis.store(o)
 	fmt.Printf("Redis: %s (%s). The lease is %s/%s, with a TTL of %v, renewed every %v.\n\n",
-		where, d.redis.mode(), o.namespace, o.name, o.leaseDuration, o.retryPeriod)
+		where+d.redis.String(), d.redis.mode(), o.namespace, o.name, o.leaseDuration, o.retryPeriod)
 	d.crew = newCrew(o)
 	defer d.cleanUp()
 	defer d.crew.killAll()
@@ -145,7 +150,7 @@ func (d *demo) checkLeader(ctx context.Context, t *term, after string) error {
 
 // checkLease compares the lease in Redis with the events of the replicas.
 func (d *demo) checkLease(ctx context.Context, t *term) error {
-	h, held, err := d.redis.leases.Holder(ctx, d.key("lease"))
+	h, held, err := d.redis.Holder(ctx, d.key("lease"))
 	if err != nil {
 		return err
 	}
@@ -194,7 +199,7 @@ func (d *demo) takeover(ctx context.Context, leader *term) (*term, error) {
 	}
 	<-d.crew.gone(leader.replica)
 	asked := time.Now()
-	h, held, err := d.redis.leases.Holder(ctx, d.key("lease"))
+	h, held, err := d.redis.Holder(ctx, d.key("lease"))
 	if err != nil {
 		return nil, err
 	}
@@ -232,7 +237,7 @@ func (d *demo) successor(ctx context.Context, leader *term) (*term, error) {
 // staleWrite writes like a former leader that was paused and has not noticed its loss.
 func (d *demo) staleWrite(ctx context.Context, old, current *term) error {
 	if d.store == nil {
-		d.beginStep("Left out: the write under an old epoch. The demo's store is on the one Redis that elects, and here are %d.", len(d.redis.clients))
+		d.beginStep("Left out: the write under an old epoch. The demo's store is on the one Redis that elects, and here are %d.", len(d.redis.Nodes))
 		return nil
 	}
 	d.beginStep("A write of %s arrives late, still under epoch %d.", old.replica, old.epoch)
@@ -262,9 +267,9 @@ func (d *demo) removeKeys() error {
 func round(d time.Duration) time.Duration { return d.Round(time.Millisecond) }
 
 // mode describes the servers.
-func (s *servers) mode() string {
-	if s.leases.Mode() == redlock.ModeRedlock {
-		return fmt.Sprintf("Redlock, %d of %d servers", s.leases.Quorum(), len(s.clients))
+func (s servers) mode() string {
+	if s.Mode() == redlock.ModeRedlock {
+		return fmt.Sprintf("Redlock, %d of %d servers", s.Quorum(), len(s.Nodes))
 	}
 	return "one server"
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/go-logr/logr"
 
-	"github.com/ndyakov/go-redlock/resourcelock"
+	"github.com/ndyakov/go-redlock/election"
 )
 
 const (
@@ -21,7 +21,6 @@ const (
 
 // job is the work of the leader. It writes periodically to a store that refuses writes of earlier terms.
 type job struct {
-	lock   *resourcelock.Lock
 	store  *store // nil with Redlock
 	events *reporter
 	log    logr.Logger
@@ -33,8 +32,8 @@ func (j *job) NeedLeaderElection() bool { return true }
 // Start works until ctx ends and the current piece of work is done. Until it returns, the manager keeps the lease, so that
 // nobody else begins.
 func (j *job) Start(ctx context.Context) error {
-	epoch := j.lock.Epoch() // only once: all writes of this term need its epoch
-	if epoch == 0 {
+	epoch, leads := election.EpochFrom(ctx)
+	if !leads {
 		return errors.New("the lease was lost before the work began")
 	}
 	j.events.report(leading, epoch, "")
@@ -55,7 +54,7 @@ func (j *job) Start(ctx context.Context) error {
 
 // piece does one piece of work. It returns an error if somebody leads under a higher epoch.
 func (j *job) piece(ctx context.Context, epoch uint64, n int) error {
-	value := fmt.Sprintf("%s, write %d", j.lock.Identity(), n)
+	value := fmt.Sprintf("%s, write %d", j.events.replica, n)
 	if j.store != nil {
 		err := j.store.write(ctx, epoch, value)
 		if errors.Is(err, errStale) {

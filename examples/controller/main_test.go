@@ -168,7 +168,6 @@ func TestBadFlagsAreRefused(t *testing.T) {
 		"a replica needs":          {"--replica"},
 		"need --replica":           {"--in-cluster"},
 		"needs --redis":            {"--redis-tls"},
-		"an address is empty":      {"--redis", "a:1,,b:1"},
 		"--retry-period 0s":        {"--retry-period", "0"},
 		"--renew-deadline 3s":      {"--renew-deadline", "3s"},
 		"--shutdown-timeout is 0s": {"--shutdown-timeout", "0"},

@@ -14,8 +14,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/fenced"
-	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
 const managedLabel = "redlock.example/managed"
@@ -53,8 +53,8 @@ var fence fenced.Fence
 // reconciler writes the epoch of the current leader to ConfigMaps, as an example of what a controller writes.
 type reconciler struct{ *fenced.Client }
 
-func addReconciler(mgr ctrl.Manager, lock *resourcelock.Lock) error {
-	api, err := fence.Client(mgr.GetClient(), func(context.Context) (uint64, bool) { return lock.Epoch(), true })
+func addReconciler(mgr ctrl.Manager) error {
+	api, err := fence.Client(mgr.GetClient(), election.EpochFrom)
 	if err != nil {
 		return err
 	}
@@ -83,12 +83,8 @@ func (r *reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return ctrl.Result{}, err
 }
 
-// newStampFloor returns a function that returns the highest epoch of the ConfigMaps. Without this floor, epochs would start from 1
+// stampFloor returns a function that returns the highest epoch of the ConfigMaps. Without this floor, epochs would start from 1
 // after Redis lost its data, and the writes of new leaders would be refused.
-func newStampFloor(cluster *rest.Config, namespace string) (func(context.Context) (uint64, error), error) {
-	api, err := client.New(cluster, client.Options{})
-	if err != nil {
-		return nil, err
-	}
-	return fence.Floor(api, &corev1.ConfigMapList{}, client.InNamespace(namespace), client.MatchingLabelsSelector{Selector: managed}), nil
+func stampFloor(mgr ctrl.Manager, namespace string) func(context.Context) (uint64, error) {
+	return fence.Floor(mgr.GetAPIReader(), &corev1.ConfigMapList{}, client.InNamespace(namespace), client.MatchingLabelsSelector{Selector: managed})
 }

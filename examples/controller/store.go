@@ -12,7 +12,7 @@ import (
 // store is a resource that refuses stale writes: it stores the highest epoch with each write, and refuses a lower one in the same
 // atomic step. In a database, use UPDATE ... WHERE last_epoch <= $epoch.
 type store struct {
-	client *redis.Client
+	client redis.Cmdable
 	key    string
 }
 

@@ -16,12 +16,11 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
-	"github.com/redis/go-redis/v9"
 	ctrl "sigs.k8s.io/controller-runtime"
 
+	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/election"
-	"github.com/ndyakov/go-redlock/examples/internal/demokit"
-	"github.com/ndyakov/go-redlock/redlock"
+	"github.com/ndyakov/go-redlock/internal/memredis"
 )
 
 func main() {
@@ -38,7 +37,7 @@ func main() {
 func run(ctx context.Context, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	server, err := demokit.StartRedis()
+	server, err := memredis.Listen()
 	if err != nil {
 		return err
 	}
@@ -87,12 +86,10 @@ func run(ctx context.Context, out io.Writer) error {
 
 // requestStepDown asks the leader to step down. Any process that can reach Redis can do this.
 func requestStepDown(ctx context.Context, addr, controller string) error {
-	rdb := redis.NewClient(&redis.Options{Addr: addr})
-	defer rdb.Close()
-	leases, err := redlock.NewSingle(rdb)
+	leases, err := connect.To(addr)
 	if err != nil {
 		return err
 	}
 	defer leases.Close()
-	return election.RequestStepDown(ctx, leases, namespace, controller)
+	return election.RequestStepDown(ctx, leases.Manager, namespace, controller)
 }

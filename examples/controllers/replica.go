@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
-	"github.com/redis/go-redis/v9"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -16,9 +15,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
+	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/examples/internal/demokit"
-	"github.com/ndyakov/go-redlock/redlock"
 )
 
 const namespace = "shop" // of the elections
@@ -31,8 +30,7 @@ type replica struct {
 
 // startReplica starts a manager that has no leader election of its own: each controller has one.
 func startReplica(name, addr string, report func(leader)) (*replica, error) {
-	rdb := redis.NewClient(&redis.Options{Addr: addr})
-	leases, err := redlock.NewSingle(rdb)
+	leases, err := connect.To(addr)
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +42,7 @@ func startReplica(name, addr string, report func(leader)) (*replica, error) {
 	r := new(replica)
 	for _, kind := range []string{"orders", "invoices"} {
 		elected, err := election.Restartable(election.Config{
-			Manager:   leases,
+			Manager:   leases.Manager,
 			Namespace: namespace,
 			Name:      kind,
 			Identity:  name,
@@ -72,7 +70,6 @@ func startReplica(name, addr string, report func(leader)) (*replica, error) {
 	go func() { ended <- mgr.Start(ctx) }()
 	r.stop = sync.OnceValue(func() error {
 		cancel()
-		defer rdb.Close()
 		defer leases.Close()
 		return <-ended
 	})

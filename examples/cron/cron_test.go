@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"go.uber.org/goleak"
 
+	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -86,7 +87,7 @@ func TestBadUseIsNamed(t *testing.T) {
 		word string
 	}{
 		{[]string{"x"}, `"x"`},
-		{[]string{"--redis", "a:1,b:2"}, `"a:1,b:2"`},
+		{[]string{"--redis", "a:1,b:2"}, "one address"},
 		{[]string{"--redis", "127.0.0.1:1"}, "127.0.0.1:1"},
 		{[]string{"--nonsense"}, "nonsense"},
 	} {
@@ -133,7 +134,7 @@ func newDemo(t *testing.T) *demo {
 	options := &redis.Options{Addr: server.Addr()}
 	admin := redis.NewClient(options)
 	t.Cleanup(func() { _ = admin.Close() })
-	return &demo{redis: options, admin: admin, store: newStore(t), namespace: "test", start: time.Now()}
+	return &demo{redis: connect.Config{Addresses: []string{server.Addr()}}, admin: admin, store: newStore(t), namespace: "test", start: time.Now()}
 }
 
 // silenceStderr has what is written there dropped until the test ends.

@@ -12,6 +12,7 @@ import (
 	"github.com/go-co-op/gocron/v2"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/election"
 	redlockcron "github.com/ndyakov/go-redlock/integrations/cron"
 	redlockgocron "github.com/ndyakov/go-redlock/integrations/gocron"
@@ -27,8 +28,8 @@ const (
 
 // demo runs the four parts of the demo. A part fails if something else happens than it prints.
 type demo struct {
-	redis     *redis.Options
-	admin     *redis.Client
+	redis     connect.Config
+	admin     redis.UniversalClient
 	store     *store
 	namespace string
 	start     time.Time

@@ -12,9 +12,9 @@ require (
 	github.com/alicebob/miniredis/v2 v2.40.0
 	github.com/go-co-op/gocron/v2 v2.21.2
 	github.com/google/uuid v1.6.0
-	github.com/ndyakov/go-redlock v0.1.0
-	github.com/ndyakov/go-redlock/integrations/cron v0.1.0
-	github.com/ndyakov/go-redlock/integrations/gocron v0.1.0
+	github.com/ndyakov/go-redlock v0.2.0
+	github.com/ndyakov/go-redlock/integrations/cron v0.2.0
+	github.com/ndyakov/go-redlock/integrations/gocron v0.2.0
 	github.com/redis/go-redis/v9 v9.23.0
 	github.com/robfig/cron/v3 v3.0.1
 	go.uber.org/goleak v1.3.0

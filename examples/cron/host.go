@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/robfig/cron/v3"
 
+	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/election"
 	redlockgocron "github.com/ndyakov/go-redlock/integrations/gocron"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -18,16 +19,17 @@ import (
 // but Redis and the database.
 type host struct {
 	name   string
-	client *redis.Client
+	client redis.UniversalClient
 	leases *redlock.Manager
 	stops  []func() error // in order
 }
 
 func (d *demo) newHost(name string) (*host, error) {
-	h := &host{name: name, client: redis.NewClient(d.redis)}
-	var err error
-	h.leases, err = redlock.NewSingle(h.client)
-	return h, err
+	conn, err := connect.Open(d.redis)
+	if err != nil {
+		return nil, err
+	}
+	return &host{name: name, client: conn.Nodes[0].Client, leases: conn.Manager}, nil
 }
 
 // stop ends the host gracefully.

@@ -5,7 +5,6 @@ package main
 
 import (
 	"context"
-	"crypto/fips140"
 	"errors"
 	"flag"
 	"fmt"
@@ -16,9 +15,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/alicebob/miniredis/v2"
 	"github.com/google/uuid"
-	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/connect"
+	"github.com/ndyakov/go-redlock/internal/memredis"
 )
 
 const usage = `Singleton cron jobs under Redis leases.
@@ -56,20 +56,17 @@ func run(ctx context.Context, args []string) (err error) {
 		return fmt.Errorf("unexpected argument %q: there are flags only", f.Arg(0))
 	}
 	if strings.Contains(*addr, ",") {
-		return fmt.Errorf("--redis is %q: give one address", *addr)
+		return errors.New("--redis has a comma: give one address")
 	}
 
-	options := &redis.Options{Addr: *addr, Username: os.Getenv("REDIS_USERNAME"), Password: os.Getenv("REDIS_PASSWORD")}
+	options := connect.Config{Addresses: []string{*addr}, User: os.Getenv("REDIS_USERNAME"), Password: os.Getenv("REDIS_PASSWORD")}
 	if *addr == "" {
-		server := miniredis.NewMiniRedis()
-		server.ClockTTL(true) // TTLs run by the clock, as in a real Redis
-		var err error
-		fips140.WithoutEnforcement(func() { err = server.Start() }) // Redis knows scripts by SHA-1: no cryptography
+		server, err := memredis.Listen()
 		if err != nil {
-			return fmt.Errorf("starting the embedded Redis: %w", err)
+			return err
 		}
 		defer server.Close()
-		options = &redis.Options{Addr: server.Addr()}
+		options = connect.Config{Addresses: []string{server.Addr()}}
 	}
 	dir, err := os.MkdirTemp("", "cron")
 	if err != nil {
@@ -82,10 +79,14 @@ func run(ctx context.Context, args []string) (err error) {
 	}
 	defer store.db.Close()
 
-	admin := redis.NewClient(options)
-	defer admin.Close()
+	conn, err := connect.Open(options)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	admin := conn.Nodes[0].Client
 	if err := admin.Ping(ctx).Err(); err != nil {
-		return fmt.Errorf("no Redis answers at %s: %w", options.Addr, err)
+		return fmt.Errorf("no Redis answers at %s: %w", conn, err)
 	}
 	d := &demo{redis: options, admin: admin, store: store, namespace: "example-cron-" + uuid.NewString()[:8], start: time.Now()}
 	defer func() { err = errors.Join(err, d.clear()) }()

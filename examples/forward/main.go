@@ -16,11 +16,9 @@ import (
 	"os/signal"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
+	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/election"
-	"github.com/ndyakov/go-redlock/examples/internal/demokit"
-	"github.com/ndyakov/go-redlock/redlock"
+	"github.com/ndyakov/go-redlock/internal/memredis"
 )
 
 func main() {
@@ -38,7 +36,7 @@ const handovers = 3 // on request, before the leader is stopped
 func run(ctx context.Context, out io.Writer) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	server, err := demokit.StartRedis()
+	server, err := memredis.Listen()
 	if err != nil {
 		return err
 	}
@@ -88,12 +86,10 @@ func run(ctx context.Context, out io.Writer) (err error) {
 
 // requestStepDown asks the leader to step down. Any process that can reach Redis can do this.
 func requestStepDown(ctx context.Context, addr string) error {
-	rdb := redis.NewClient(&redis.Options{Addr: addr})
-	defer rdb.Close()
-	leases, err := redlock.NewSingle(rdb)
+	leases, err := connect.To(addr)
 	if err != nil {
 		return err
 	}
 	defer leases.Close()
-	return election.RequestStepDown(ctx, leases, namespace, name)
+	return election.RequestStepDown(ctx, leases.Manager, namespace, name)
 }

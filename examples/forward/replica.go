@@ -11,11 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	"k8s.io/client-go/tools/leaderelection"
 
+	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/election"
-	"github.com/ndyakov/go-redlock/redlock"
 )
 
 const namespace, name = "shop", "counter" // of the election
@@ -84,13 +83,12 @@ func startReplica(id, redisAddr string) (*replica, error) {
 		return nil, err
 	}
 	r := &replica{id: id, addr: listener.Addr().String()}
-	rdb := redis.NewClient(&redis.Options{Addr: redisAddr})
-	leases, err := redlock.NewSingle(rdb)
+	leases, err := connect.To(redisAddr)
 	if err != nil {
 		return nil, err
 	}
 	elector, err := election.New(election.Config{
-		Manager:         leases,
+		Manager:         leases.Manager,
 		Namespace:       namespace,
 		Name:            name,
 		Identity:        id,
@@ -105,7 +103,7 @@ func startReplica(id, redisAddr string) (*replica, error) {
 		return nil, err
 	}
 	watching, endWatch := context.WithCancel(context.Background())
-	r.forward = newForwarder(id, election.Watch(watching, leases, namespace, name))
+	r.forward = newForwarder(id, election.Watch(watching, leases.Manager, namespace, name))
 	server := &http.Server{Handler: r, ErrorLog: log.New(io.Discard, "", 0)}
 	campaign, handOver := context.WithCancel(context.Background())
 	ended := make(chan error, 2)
@@ -113,7 +111,6 @@ func startReplica(id, redisAddr string) (*replica, error) {
 	go func() { ended <- server.Serve(listener) }()
 
 	r.stop = sync.OnceValue(func() error {
-		defer rdb.Close()
 		defer leases.Close()
 		defer endWatch()
 		handOver()

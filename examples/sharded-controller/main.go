@@ -22,7 +22,7 @@ import (
 	"github.com/go-logr/logr"
 	ctrl "sigs.k8s.io/controller-runtime"
 
-	"github.com/ndyakov/go-redlock/examples/internal/demokit"
+	"github.com/ndyakov/go-redlock/internal/memredis"
 )
 
 func main() {
@@ -45,7 +45,7 @@ func main() {
 func run(ctx context.Context, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	server, err := demokit.StartRedis()
+	server, err := memredis.Listen()
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -13,9 +12,9 @@ import (
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/examples/internal/demokit"
-	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/shards"
 	"github.com/ndyakov/go-redlock/shards/shardctrl"
 )
@@ -29,15 +28,13 @@ const (
 
 // runMember is one replica of a controller: a manager that reconciles the objects of its shards until ctx ends.
 func runMember(ctx context.Context, name, redisAddr string, report func(reconciliation)) error {
-	rdb := redis.NewClient(&redis.Options{Addr: redisAddr})
-	defer rdb.Close()
-	leases, err := redlock.NewSingle(rdb)
+	leases, err := connect.To(redisAddr)
 	if err != nil {
 		return err
 	}
 	defer leases.Close()
 	sharding, err := shardctrl.New(shards.Config{
-		Manager:       leases,
+		Manager:       leases.Manager,
 		Namespace:     "shop",
 		Name:          "orders",
 		Shards:        numShards,

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
-	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/leadership"
 	"github.com/ndyakov/go-redlock/shards"
 )
 
@@ -26,7 +26,9 @@ type Sharding struct {
 	mu      sync.Mutex
 	terms   map[int]*term // by shard, of those that this replica leads
 	sources []*source
-	reads   []func(context.Context) error // one for every Source: it returns when the cache is filled
+	probes  map[reconcile.Request]chan struct{} // by Source, until its controller works
+	wraps   bool                                // Reconciler was called
+	reads   []func(context.Context) error       // one for every Source: it returns when the cache is filled
 }
 
 // New returns a Sharding, which leads nothing before it is started. An error names the field of cfg and its value. Config.Work must
@@ -35,7 +37,7 @@ func New(cfg shards.Config) (*Sharding, error) {
 	if cfg.Work != nil {
 		return nil, errors.New("shardctrl: Config.Work is set: the controllers do the work")
 	}
-	s := &Sharding{shards: cfg.Shards, terms: make(map[int]*term)}
+	s := &Sharding{shards: cfg.Shards, terms: make(map[int]*term), probes: make(map[reconcile.Request]chan struct{})}
 	cfg.Work = s.lead
 	var err error
 	if s.Member, err = shards.New(cfg); err != nil {
@@ -56,7 +58,7 @@ type unelected struct{ *Sharding }
 
 func (unelected) NeedLeaderElection() bool { return false }
 
-// Start leads shards until ctx ends. It first waits until the caches of all Sources are filled, so that the replicas that lead now
+// Start leads shards until ctx ends. It first waits until the controllers of all Sources have filled their caches, so that the replicas that lead now
 // continue until this one can reconcile. It returns the error of Member.Run.
 func (s *Sharding) Start(ctx context.Context) error {
 	s.mu.Lock()
@@ -65,6 +67,7 @@ func (s *Sharding) Start(ctx context.Context) error {
 	for _, read := range reads {
 		retry(ctx, read)
 	}
+	s.awaitControllers(ctx)
 	return s.Run(ctx)
 }
 
@@ -107,7 +110,13 @@ func (s *Sharding) Predicate() predicate.Predicate {
 // Reconciler returns a reconciler that calls r for objects whose shards this replica leads. It drops other requests, because the
 // leader of their shard gets them too. It also drops the result of r if the shard was handed over or lost in the meantime.
 func (s *Sharding) Reconciler(r reconcile.Reconciler) reconcile.Reconciler {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.wraps = true
 	return reconcile.Func(func(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
+		if s.takeProbe(request) {
+			return reconcile.Result{}, nil
+		}
 		t := s.begin(request)
 		if t == nil {
 			return reconcile.Result{}, nil
@@ -139,8 +148,7 @@ func (s *Sharding) begin(request reconcile.Request) *term {
 func (t *term) join(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(t.ctx, func() { cancel(context.Cause(t.ctx)) })
-	epoch, _ := election.EpochFrom(t.ctx)
-	return election.WithEpoch(ctx, epoch), func() {
+	return leadership.With(ctx, leadership.From(t.ctx)), func() {
 		stop()
 		cancel(nil)
 	}

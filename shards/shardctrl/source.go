@@ -2,6 +2,7 @@ package shardctrl
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -11,16 +12,20 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/util/workqueue"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/priorityqueue"
+	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/log"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	ctrlsource "sigs.k8s.io/controller-runtime/pkg/source"
 )
 
 // Source returns a source that requests all objects of a shard when this replica begins to lead it. reader should be the cache of the
-// manager. list is an empty list of the objects' type, such as &corev1.ConfigMapList{}. opts can exclude objects.
+// manager. list is an empty list of the objects' type, such as &corev1.ConfigMapList{}. opts can exclude objects: give it the
+// predicates of the controller with WithPredicates.
 //
 // The requests have a low priority, so that changes of objects do not wait for them.
 func (s *Sharding) Source(reader client.Reader, list client.ObjectList, opts ...client.ListOption) ctrlsource.Source {
@@ -29,16 +34,36 @@ func (s *Sharding) Source(reader client.Reader, list client.ObjectList, opts ...
 	s.reads = append(s.reads, func(ctx context.Context) error {
 		return reader.List(ctx, list.DeepCopyObject().(client.ObjectList), append(slices.Clip(opts), client.Limit(1))...)
 	})
+	probe := s.newProbe()
 	return ctrlsource.Func(func(ctx context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
 		src := &source{sharding: s, reader: reader, list: list, opts: opts, queue: queue, added: make(chan struct{}, 1), pending: make(map[int]bool)}
 		s.mu.Lock()
 		s.sources = append(s.sources, src)
+		if s.wraps {
+			queue.Add(probe)
+		}
 		for shard := range s.terms {
 			src.add(shard)
 		}
 		s.mu.Unlock()
 		go src.run(ctx)
 		return nil
+	})
+}
+
+// WithPredicates is an option for Source. It leaves out the objects whose creation one of the predicates would drop.
+func WithPredicates(predicates ...predicate.Predicate) client.ListOption {
+	return filter{predicate.And(predicates...)}
+}
+
+type filter struct{ predicate.Predicate }
+
+func (filter) ApplyToList(*client.ListOptions) {}
+
+func (src *source) admits(object client.Object) bool {
+	return !slices.ContainsFunc(src.opts, func(o client.ListOption) bool {
+		f, ok := o.(filter)
+		return ok && !f.Create(event.CreateEvent{Object: object, IsInInitialList: true})
 	})
 }
 
@@ -116,12 +141,12 @@ func (src *source) enqueue(ctx context.Context, shards map[int]bool) error {
 		return err
 	}
 	return meta.EachListItem(list, func(o runtime.Object) error {
-		object, err := meta.Accessor(o)
-		if err != nil {
-			return err
+		object, ok := o.(client.Object)
+		if !ok {
+			return fmt.Errorf("the list has a %T, which is not an object", o)
 		}
 		name := types.NamespacedName{Namespace: object.GetNamespace(), Name: object.GetName()}
-		if shards[src.sharding.shardOf(name)] {
+		if shards[src.sharding.shardOf(name)] && src.admits(object) {
 			src.request(name)
 		}
 		return nil
@@ -132,7 +157,7 @@ func (src *source) enqueue(ctx context.Context, shards map[int]bool) error {
 func (src *source) request(name types.NamespacedName) {
 	request := reconcile.Request{NamespacedName: name}
 	if q, ok := src.queue.(priorityqueue.PriorityQueue[reconcile.Request]); ok {
-		q.AddWithOpts(priorityqueue.AddOpts{Priority: new(handler.LowPriority)}, request)
+		q.AddWithOpts(priorityqueue.AddOpts{Priority: ptr.To(handler.LowPriority)}, request)
 	} else {
 		src.queue.Add(request)
 	}

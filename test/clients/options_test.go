@@ -29,12 +29,6 @@ var odd = map[string]setup{
 	"Ring of one": func(t *testing.T, addr string) redlock.Node {
 		return closing(t, redis.NewRing(&redis.RingOptions{Addrs: map[string]string{"only": addr}}))
 	},
-	"AutoPipeline": func(t *testing.T, addr string) redlock.Node {
-		ap, err := newClient(t, addr, func(*redis.Options) {}).AutoPipeline()
-		must(t, err)
-		t.Cleanup(func() { _ = ap.Close() })
-		return ap
-	},
 }
 
 func closing[C interface {

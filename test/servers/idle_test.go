@@ -43,7 +43,11 @@ func TestClosedIdleTLSConnectionsCostNoOperation(t *testing.T) {
 	t.Parallel()
 	s := redistest.Start(t, redistest.WithTLS(redistest.NewCertificates(t)))
 	var locksByClient [][]*redlock.Lock
-	for _, o := range []*redis.Options{{}, {MaxRetries: -1}, {Protocol: 2, ConnMaxIdleTime: 3 * time.Second}} {
+	options := []*redis.Options{{Protocol: 2, ConnMaxIdleTime: 3 * time.Second}}
+	if redis.Version() >= "9.23" { // earlier ones never notice that a TLS connection is closed
+		options = append(options, &redis.Options{}, &redis.Options{MaxRetries: -1})
+	}
+	for _, o := range options {
 		o.Addr, o.TLSConfig = s.Addr(), s.TLS()
 		client := redis.NewClient(o)
 		m, locks := patientManager(t, client), make([]*redlock.Lock, 20)

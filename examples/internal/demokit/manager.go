@@ -1,17 +1,15 @@
+// Package demokit has what the demos share: processes that end with the demo, and a manager without an API server.
 package demokit
 
 import (
-	"net/http"
-
-	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/client-go/rest"
 	ctrl "sigs.k8s.io/controller-runtime"
 )
 
-// NewManager returns a manager that asks no API server for anything.
+// NoCluster is for a manager that only runs Runnables, and so asks no API server for anything.
+var NoCluster = &rest.Config{Host: "http://nowhere.invalid"}
+
+// NewManager returns such a manager.
 func NewManager(options ctrl.Options) (ctrl.Manager, error) {
-	options.MapperProvider = func(*rest.Config, *http.Client) (meta.RESTMapper, error) {
-		return meta.NewDefaultRESTMapper(nil), nil
-	}
-	return ctrl.NewManager(&rest.Config{Host: "http://nowhere.invalid"}, options)
+	return ctrl.NewManager(NoCluster, options)
 }

@@ -6,11 +6,13 @@ import (
 	"context"
 	"net"
 	"testing"
+	"time"
 
 	"github.com/alicebob/miniredis/v2"
 	"github.com/redis/go-redis/v9"
-	"github.com/redis/go-redis/v9/maintnotifications"
 	lua "github.com/yuin/gopher-lua"
+
+	"github.com/ndyakov/go-redlock/internal/memredis"
 )
 
 // miniredis allocates these stacks for each call of a script. Their default is 100 KiB.
@@ -22,13 +24,10 @@ func init() { lua.RegistrySize, lua.CallStackSize = 256, 16 }
 // A closed server is back, with its data, at the next connection. To keep it away, use your own dialer: see Options.
 func Redis(t testing.TB) (server *miniredis.Miniredis, client func() *redis.Client) {
 	t.Helper()
-	server = miniredis.NewMiniRedis()
-	server.ClockTTL(true)
-	first, err := server.Dial() // starts it, so that a hook can be set on Server before a client connects
+	server, err := memredis.Start()
 	if err != nil {
 		t.Fatal(err)
 	}
-	_ = first.Close()
 	t.Cleanup(server.Close)
 	return server, func() *redis.Client {
 		c := redis.NewClient(Options(func(context.Context) (net.Conn, error) { return server.Dial() }))
@@ -38,11 +37,34 @@ func Redis(t testing.TB) (server *miniredis.Miniredis, client func() *redis.Clie
 }
 
 // Options are the options of a client that uses dial, and has no background activity.
-func Options(dial func(ctx context.Context) (net.Conn, error)) *redis.Options {
-	return &redis.Options{
-		Dialer:                   func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) },
-		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
-		DisableIdentity:          true,
-		PoolSize:                 1000, // nobody waits for a turn: the timers for that are shared between bubbles
+var Options = memredis.Options
+
+// Direction of traffic over a link.
+type Direction = memredis.Direction
+
+const (
+	ToServer = memredis.ToServer
+	ToClient = memredis.ToClient
+	Both     = memredis.Both
+)
+
+// Link is the network between one process and a server.
+type Link struct{ *memredis.Link }
+
+// NewLink returns a working link to server.
+func NewLink(server *miniredis.Miniredis) *Link { return &Link{memredis.NewLink(server)} }
+
+// Client returns a client that connects over the link. It is closed when the test ends.
+func (l *Link) Client(t testing.TB, change ...func(*redis.Options)) *redis.Client {
+	o := Options(l.Dial)
+	for _, f := range change {
+		f(o)
 	}
+	c := redis.NewClient(o)
+	t.Cleanup(func() {
+		_ = c.Close()
+		l.Mend()
+		time.Sleep(2 * time.Second) // a client that cannot connect looks every second whether it is closed
+	})
+	return c
 }

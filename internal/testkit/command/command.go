@@ -21,7 +21,7 @@ import (
 func Build(dir string) (binary string, err error) {
 	_, file, _, _ := runtime.Caller(0)
 	root := filepath.Join(filepath.Dir(file), "../../..")
-	noteInputs(root, "cmd/redlock", "election", "redlock")
+	noteInputs(root, "cmd/redlock", "connect", "election", "internal", "redlock")
 	binary = filepath.Join(dir, "redlock")
 	out, err := exec.Command(cmp.Or(os.Getenv("GO"), "go"), "build", "-C", root, "-o", binary, "./cmd/redlock").CombinedOutput()
 	if err != nil {

@@ -53,6 +53,14 @@ func NewCertificates(tb testing.TB) *Certificates {
 	return c
 }
 
+// NameServer replaces the IP in the certificate of servers that start later by a host name.
+func (c *Certificates) NameServer(host string) {
+	server := c.template("server")
+	server.DNSNames = []string{host}
+	c.issue("server", server)
+	c.client.ServerName = host
+}
+
 // ClientConfig returns the TLS configuration of a client.
 func (c *Certificates) ClientConfig() *tls.Config { return c.client.Clone() }
 

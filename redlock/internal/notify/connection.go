@@ -111,10 +111,8 @@ func (ls *Listener) poolStats() redis.PoolStats {
 // publishes no release.
 func hasSwitchedServer(before, now redis.PoolStats) bool {
 	had, closed := before.TotalConns, now.StaleConns-before.StaleConns
-	if before.PipelineStats != nil && now.PipelineStats != nil {
-		had += before.PipelineStats.TotalConns
-		closed += now.PipelineStats.StaleConns - before.PipelineStats.StaleConns
-	}
+	before, now = transport.PipelinePool(before), transport.PipelinePool(now)
+	had, closed = had+before.TotalConns, closed+now.StaleConns-before.StaleConns
 	return closed > 0 && closed >= had
 }
 

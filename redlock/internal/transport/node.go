@@ -26,6 +26,9 @@ type clusterClient interface {
 	MasterForKey(ctx context.Context, key string) (*redis.Client, error)
 }
 
+// autoPipeliner is the *redis.AutoPipeliner of newer versions of go-redis.
+type autoPipeliner interface{ IsBlocking() bool }
+
 // Options are what a Node needs of its owner. None of the functions may block.
 type Options struct {
 	Timeout     time.Duration     // of a command
@@ -107,7 +110,7 @@ func (n *Node) newSender() *sender {
 		more: make(chan bool, maxInFlight),
 	}
 	switch c := n.client.(type) {
-	case *redis.AutoPipeliner:
+	case autoPipeliner:
 		s.clientBatches, s.capacity, s.maxBatch = true, maxInFlightUnbatched, 1
 	case *redis.Client:
 		s.capacity, s.pooled = batchesOver(c), c

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"reflect"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -66,11 +67,17 @@ func (s *sender) takeResend(c *Command) bool {
 
 // idleConnections counts them in the two pools of c, up to maxStale.
 func idleConnections(c *redis.Client) (single, pipelined uint32) {
-	stats := c.PoolStats()
-	if stats.PipelineStats != nil {
-		pipelined = stats.PipelineStats.IdleConns
+	stats := *c.PoolStats()
+	return min(stats.IdleConns, maxStale), min(PipelinePool(stats).IdleConns, maxStale)
+}
+
+// PipelinePool returns the counters of the separate pool for pipelines that newer versions of go-redis have.
+func PipelinePool(stats redis.PoolStats) redis.PoolStats {
+	field := reflect.ValueOf(stats).FieldByName("PipelineStats")
+	if field.Kind() != reflect.Pointer || field.IsNil() || !field.Elem().CanConvert(reflect.TypeOf(stats)) {
+		return redis.PoolStats{}
 	}
-	return min(stats.IdleConns, maxStale), min(pipelined, maxStale)
+	return field.Elem().Convert(reflect.TypeOf(stats)).Interface().(redis.PoolStats)
 }
 
 // discardIdle closes the idle connections to a server that may have been replaced. A proxy leads only new connections to the new

@@ -12,7 +12,7 @@ import (
 // writes of its own connection.
 func CanWait(client Client) bool {
 	switch client.(type) {
-	case *redis.AutoPipeliner:
+	case autoPipeliner:
 		return false
 	case clusterClient, interface {
 		pipeliner

@@ -27,6 +27,8 @@ var (
 	ReadTTL  = load("958749096bd96979f5cbd9b8256e177572467fb2", "ttl")
 	Read     = load("d78b793df3b672eb3e7c2ea459944969c67280a6", "read")
 	Announce = load("340c6f69a1d63f4f2819ef0c02fcdd70379863f9", "announce")
+	Raise    = load("3a5512b2cc2d71a7642dec0e09f2627e74487843", "counter", "raise")
+	Probe    = load("2ef492220a5bfd9a1088594e4c2ebf6e9cdfa093", "counter", "probe")
 	Uptime   = load("099cdf9db0352183fad52572e4628c34eed44970", "uptime")
 )
 

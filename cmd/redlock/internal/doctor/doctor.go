@@ -12,7 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/ndyakov/go-redlock/cmd/redlock/internal/connect"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/internal/record"
 )
 
@@ -51,7 +51,7 @@ func (m Milliseconds) String() string { return time.Duration(m).Round(10 * time.
 
 // Examine checks every node, and measures its latency with a number of samples. With the keys of an election it also checks the rights
 // that its candidates need. It leaves no key. If ctx ends first, the Report is incomplete.
-func Examine(ctx context.Context, c *connect.Connection, keys *record.Keys, samples int) Report {
+func Examine(ctx context.Context, c *conn.Connection, keys *record.Keys, samples int) Report {
 	v, err := c.Manager.Inspect(ctx)
 	if err != nil {
 		v.Faults = []error{err}
@@ -98,7 +98,7 @@ func Examine(ctx context.Context, c *connect.Connection, keys *record.Keys, samp
 var flagNames = strings.NewReplacer("Config.Volatile", "--volatile (Config.Volatile)", "Config.ReplicaAcks", "--replica-acks (Config.ReplicaAcks)")
 
 // describe returns entries of a redlock.Verdict with the names of the nodes and of the flags.
-func describe(c *connect.Connection, entries []error) []string {
+func describe(c *conn.Connection, entries []error) []string {
 	texts := []string{}
 	for _, entry := range entries {
 		text := flagNames.Replace(entry.Error())
@@ -133,7 +133,7 @@ func refusedQuestions(ctx context.Context, name string, client redis.Cmdable) (n
 }
 
 // forEachServer calls f for the node, or for every primary of a Cluster.
-func forEachServer(ctx context.Context, n connect.Node, f func(context.Context, string, redis.Cmdable) error) error {
+func forEachServer(ctx context.Context, n conn.Node, f func(context.Context, string, redis.Cmdable) error) error {
 	if cluster, ok := n.Client.(*redis.ClusterClient); ok {
 		return cluster.ForEachMaster(ctx, func(ctx context.Context, c *redis.Client) error { return f(ctx, c.Options().Addr, c) })
 	}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/ndyakov/go-redlock/cmd/redlock/internal/connect"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/internal/record"
 )
 
@@ -46,7 +46,7 @@ func rightsForJobs(keys record.Keys) [][]string {
 
 // missingRights returns a finding for every command that the user may not send. Scripts that may not run at all are a finding of
 // Manager.Verify.
-func missingRights(ctx context.Context, n connect.Node, needed [][]string) (findings []string) {
+func missingRights(ctx context.Context, n conn.Node, needed [][]string) (findings []string) {
 	args := make([]any, len(needed))
 	for i, command := range needed {
 		text, err := json.Marshal(command)

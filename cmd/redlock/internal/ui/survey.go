@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ndyakov/go-redlock/cmd/redlock/internal/connect"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/internal/record"
 )
@@ -23,7 +23,7 @@ const (
 type survey struct {
 	cfg   Config
 	log   *log
-	each  connect.ManagersByNode
+	each  conn.ManagersByNode
 	nodes []NodeState
 
 	mu      sync.Mutex
@@ -32,7 +32,7 @@ type survey struct {
 }
 
 func newSurvey(cfg Config) (*survey, error) {
-	each, err := connect.NewManagersByNode(cfg.Nodes)
+	each, err := conn.NewManagersByNode(cfg.Nodes)
 	return &survey{
 		cfg: cfg, log: newLog(), each: each,
 		names: slices.Sorted(slices.Values(cfg.Names)), nodes: make([]NodeState, len(cfg.Nodes)),

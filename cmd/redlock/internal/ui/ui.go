@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/ndyakov/go-redlock/cmd/redlock/internal/connect"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/web"
 	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -20,7 +20,7 @@ import (
 type Config struct {
 	// Manager and Nodes are those of the same Connection.
 	Manager *redlock.Manager
-	Nodes   []connect.Node
+	Nodes   []conn.Node
 
 	// Namespace is that of the elections. Names are their names; if empty, all elections of the namespace are shown.
 	Namespace string

@@ -15,7 +15,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 	"go.uber.org/goleak"
 
-	"github.com/ndyakov/go-redlock/cmd/redlock/internal/connect"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -105,7 +105,7 @@ func TestStateTellsNodesAndLeasesOnThem(t *testing.T) {
 	for _, s := range servers {
 		client := redis.NewClient(&redis.Options{Addr: s.Addr()})
 		defer client.Close()
-		cfg.Nodes = append(cfg.Nodes, connect.Node{Name: s.Addr(), Client: client})
+		cfg.Nodes = append(cfg.Nodes, conn.Node{Name: s.Addr(), Client: client})
 		nodes = append(nodes, client)
 	}
 	m, err := redlock.New(nodes...)

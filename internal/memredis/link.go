@@ -1,4 +1,4 @@
-package bubble
+package memredis
 
 import (
 	"bytes"
@@ -6,11 +6,9 @@ import (
 	"errors"
 	"net"
 	"sync"
-	"testing"
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
-	"github.com/redis/go-redis/v9"
 )
 
 // Direction of traffic over a link.
@@ -45,21 +43,6 @@ func NewLink(server *miniredis.Miniredis) *Link {
 	l := &Link{server: server, delay: make(map[Direction]time.Duration), conns: make(map[*conn]struct{})}
 	l.changed = sync.NewCond(&l.mu)
 	return l
-}
-
-// Client returns a client that connects over the link. It is closed when the test ends.
-func (l *Link) Client(t testing.TB, change ...func(*redis.Options)) *redis.Client {
-	o := Options(l.Dial)
-	for _, f := range change {
-		f(o)
-	}
-	c := redis.NewClient(o)
-	t.Cleanup(func() {
-		_ = c.Close()
-		l.Mend()
-		time.Sleep(2 * time.Second) // a client that cannot connect looks every second whether it is closed
-	})
-	return c
 }
 
 // Cut breaks all connections and refuses new ones until Mend.

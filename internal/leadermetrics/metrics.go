@@ -1,4 +1,5 @@
-package election
+// Package leadermetrics has the metrics of elections.
+package leadermetrics
 
 import (
 	"time"
@@ -8,8 +9,8 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// metrics are the Prometheus metrics of one candidate. All methods of a nil *metrics do nothing.
-type metrics struct {
+// Metrics are the Prometheus metrics of one candidate. All methods of a nil *Metrics do nothing.
+type Metrics struct {
 	all         []prometheus.Collector
 	transitions prometheus.Counter
 	renewals    prometheus.Histogram
@@ -18,20 +19,20 @@ type metrics struct {
 
 const subsystem = "redlock_leader_election"
 
-// newMetrics returns the metrics of e. Gauges are computed when they are collected.
-func newMetrics(e *Elector) *metrics {
-	labels := prometheus.Labels{"name": e.lease}
-	gauge := func(name, help string, value func(*term) float64) prometheus.Collector {
+// New returns the metrics of an election. leading returns the Lock of the current term, or nil. Gauges are computed when they are collected.
+func New(election string, leading func() *redlock.Lock) *Metrics {
+	labels := prometheus.Labels{"name": election}
+	gauge := func(name, help string, value func(*redlock.Lock) float64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Subsystem: subsystem, Name: name, ConstLabels: labels, Help: help,
 		}, func() float64 {
-			if t := e.currentTerm(); t != nil {
+			if t := leading(); t != nil {
 				return value(t)
 			}
 			return 0
 		})
 	}
-	m := &metrics{
+	m := &Metrics{
 		transitions: prometheus.NewCounter(prometheus.CounterOpts{
 			Subsystem: subsystem, Name: "transitions_total", ConstLabels: labels,
 			Help: "Changes of leader that this candidate has observed. 'name' is the election.",
@@ -55,55 +56,55 @@ func newMetrics(e *Elector) *metrics {
 	}
 	m.all = []prometheus.Collector{
 		gauge("master_status", "1 while this candidate leads, 0 otherwise. 'name' is the election.",
-			func(*term) float64 { return 1 }),
+			func(*redlock.Lock) float64 { return 1 }),
 		gauge("epoch", "Epoch of this candidate's term, 0 while it does not lead. 'name' is the election.",
-			func(t *term) float64 { return float64(t.epoch) }),
+			func(t *redlock.Lock) float64 { return float64(t.FencingToken()) }),
 		gauge("validity_seconds", "Time for which this candidate's lease can be relied on if it is not renewed, 0 without one. 'name' is the election.",
-			func(t *term) float64 { return max(0, time.Until(t.lock.ValidUntil()).Seconds()) }),
+			func(t *redlock.Lock) float64 { return max(0, time.Until(t.ValidUntil()).Seconds()) }),
 		m.transitions, m.renewals, m.losses,
 	}
 	return m
 }
 
 // Describe and Collect implement prometheus.Collector: the metrics are registered together or not at all.
-func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
+func (m *Metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, c := range m.all {
 		c.Describe(ch)
 	}
 }
 
-func (m *metrics) Collect(ch chan<- prometheus.Metric) {
+func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 	for _, c := range m.all {
 		c.Collect(ch)
 	}
 }
 
-func (m *metrics) register(r prometheus.Registerer) error {
+func (m *Metrics) Register(r prometheus.Registerer) error {
 	if m == nil {
 		return nil
 	}
 	return r.Register(m)
 }
 
-func (m *metrics) unregister(r prometheus.Registerer) {
+func (m *Metrics) Unregister(r prometheus.Registerer) {
 	if m != nil {
 		r.Unregister(m)
 	}
 }
 
-func (m *metrics) countTransition() {
+func (m *Metrics) CountTransition() {
 	if m != nil {
 		m.transitions.Inc()
 	}
 }
 
-func (m *metrics) observeRenewal(d time.Duration) {
+func (m *Metrics) ObserveRenewal(d time.Duration) {
 	if m != nil {
 		m.renewals.Observe(d.Seconds())
 	}
 }
 
-func (m *metrics) countLoss(reason redlock.LossReason) {
+func (m *Metrics) CountLoss(reason redlock.LossReason) {
 	if m != nil {
 		m.losses.WithLabelValues(string(reason)).Inc()
 	}

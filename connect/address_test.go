@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -8,7 +9,9 @@ import (
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/redis/go-redis/v9/internal/pool.(*ConnPool).tryDial")) // ends within a second
+}
 
 func TestParseAddressReadsEveryForm(t *testing.T) {
 	for s, want := range map[string]address{
@@ -16,6 +19,9 @@ func TestParseAddressReadsEveryForm(t *testing.T) {
 		"10.0.0.1:7000":                {hosts: []string{"10.0.0.1:7000"}},
 		"::1":                          {hosts: []string{"[::1]:6379"}},
 		"[::1]:7000":                   {hosts: []string{"[::1]:7000"}},
+		"REDIS://a?db=1":               {hosts: []string{"a:6379"}, db: 1},
+		"valkeys://a":                  {hosts: []string{"a:6379"}, tls: true},
+		"unix:///run/r.sock?db=2":      {hosts: []string{"/run/r.sock"}, socket: true, db: 2},
 		"redis://a/3":                  {hosts: []string{"a:6379"}, db: 3},
 		"rediss://ann:p%40%2Fs@a:7000": {hosts: []string{"a:7000"}, tls: true, user: "ann", password: "p@/s"},
 		"redis://:secret@a":            {hosts: []string{"a:6379"}, password: "secret"},
@@ -40,7 +46,9 @@ func TestParseAddressRefusesWhatItCannotMean(t *testing.T) {
 		"redis://a,b":               "names 2 hosts",
 		"redis://a/x":               "number of a database",
 		"redis-cluster://a/1":       "number of a database",
-		"redis://a?db=1":            "parameters",
+		"redis://a?dbs=1":           "parameters",
+		"redis://a/2?db=1":          "one number",
+		"password=x":                "give the password separately",
 		"redis-sentinel://a":        "?master_name=NAME",
 		"redis://a?master_name=b":   "parameters",
 		"redis://ann:%zz@a":         "percent-encode",
@@ -74,13 +82,37 @@ func TestErrorsOfAddressesContainNoPassword(t *testing.T) {
 
 func TestSplitAddresses(t *testing.T) {
 	for list, want := range map[string][]string{
-		"":                            nil,
-		"a":                           {"a"},
-		"a:1,b:2, c:3":                {"a:1", "b:2", "c:3"},
-		"redis-cluster://a,b redis-c": {"redis-cluster://a,b", "redis-c"},
+		"":                                   nil,
+		"a":                                  {"a"},
+		"'redis://a,redis://b, redis://c'\n": {"redis://a", "redis://b", "redis://c"},
+		"a:1,b:2, c:3":                       {"a:1", "b:2", "c:3"},
+		"redis-cluster://a,b redis-c":        {"redis-cluster://a,b", "redis-c"},
 	} {
 		if got := splitAddresses(list); !reflect.DeepEqual(got, want) {
 			t.Errorf("%q: %q", list, got)
 		}
 	}
+}
+
+func FuzzAddressesShowNoPassword(f *testing.F) {
+	for _, s := range []string{"", " ", ",", "/", "@", "?x=", "#", "%", ":1 a ", "://"} {
+		f.Add(s, "")
+		f.Add("1", s)
+	}
+	f.Fuzz(func(t *testing.T, before, after string) {
+		const mark = "tulip4711"
+		password := before + mark + after
+		for _, form := range []string{
+			"redis://ann:%s@host", "host:6379,password=%s,ssl=False", "redis://host?password=%s", "redis://host/0,password=%s",
+			"redis-sentinel://host?master_name=m,password=%s", "unix://:%s@/run/redis.sock", "Host=host;Password=%s",
+		} {
+			addresses, err := parseAddresses(fmt.Sprintf(form, password))
+			if strings.Contains(password, "://") && err == nil {
+				continue // it is a list of valid URLs
+			}
+			if shown := fmt.Sprint(addresses, err); strings.Contains(shown, mark) {
+				t.Errorf("%s with %q shows %s", form, password, shown)
+			}
+		}
+	})
 }

@@ -1,8 +1,9 @@
-package connect
+package conn
 
 import (
 	"context"
 	"fmt"
+	"time"
 )
 
 // OnMajority calls do for all nodes at the same time, and returns the results of the first majority that succeeds. The other calls
@@ -16,7 +17,7 @@ func OnMajority[T any](ctx context.Context, c *Connection, do func(context.Conte
 	answers := make(chan answer, len(c.Nodes))
 	for _, n := range c.Nodes {
 		c.group.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, c.patience+c.discovery)
+			ctx, cancel := context.WithTimeout(ctx, c.nodeTimeout()+2*time.Second)
 			defer cancel()
 			result, err := do(ctx, n)
 			if err != nil {

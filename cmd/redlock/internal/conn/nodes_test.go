@@ -1,4 +1,4 @@
-package connect
+package conn
 
 import (
 	"strings"
@@ -7,16 +7,19 @@ import (
 
 	"github.com/go-logr/logr"
 	"github.com/redis/go-redis/v9"
+	"go.uber.org/goleak"
 
+	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/redlock"
 )
 
 // TestNotesAreDeletedOnlyAfterAChange counts the commands that a user without the right to write notes is refused.
 func TestNotesAreDeletedOnlyAfterAChange(t *testing.T) {
-	f := Flags{timeout: time.Minute}
+	f := flagsFor(time.Minute)
 	servers := redistest.StartN(t, 3)
 	for _, s := range servers {
-		f.redis = append(f.redis, s.Addr())
+		f.config.Addresses = append(f.config.Addresses, s.Addr())
 	}
 	c, err := f.Open(t.Context(), logr.Discard())
 	if err != nil {
@@ -48,13 +51,19 @@ func TestNotesAreDeletedOnlyAfterAChange(t *testing.T) {
 }
 
 func TestClientsWaitAsLongAsTheTimeout(t *testing.T) {
-	f := Flags{redis: []string{"localhost"}, timeout: 10 * time.Second}
+	f := flagsFor(10*time.Second, "localhost")
 	c, err := f.OpenWithoutPing(logr.Discard())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if o := c.Nodes[0].Client.(*redis.Client).Options(); o.ReadTimeout != f.timeout || o.DialTimeout != f.timeout {
+	if o := c.Nodes[0].Client.(*redis.Client).Options(); o.ReadTimeout != 10*time.Second || o.DialTimeout != 10*time.Second {
 		t.Errorf("a client waits %v for an answer, and %v for a connection", o.ReadTimeout, o.DialTimeout)
 	}
 }
+
+func flagsFor(timeout time.Duration, addresses ...string) Flags {
+	return Flags{config: connect.Config{Addresses: addresses, Manager: redlock.Config{OperationTimeout: timeout}}}
+}
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

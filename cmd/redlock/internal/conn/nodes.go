@@ -1,4 +1,4 @@
-package connect
+package conn
 
 import (
 	"context"
@@ -56,7 +56,7 @@ func (c *Connection) NodeStates(ctx context.Context) []NodeState {
 	notes := make([][]NodeState, len(c.Nodes))   // by the node that has them
 	c.forEachNode(ctx, func(ctx context.Context, i int, n Node) {
 		if c.answered[i] {
-			notes[i] = n.exchangeNotes(ctx, states, changed)
+			notes[i] = exchangeNotes(ctx, n, states, changed)
 		}
 	})
 	for _, known := range notes {
@@ -80,12 +80,12 @@ func (c *Connection) forEachNode(ctx context.Context, f func(ctx context.Context
 	group.Wait()
 }
 
-// nodeTimeout is how long a node may take to answer, including the connection.
-func (c *Connection) nodeTimeout() time.Duration { return max(time.Second, c.Timeout) + c.discovery }
+// nodeTimeout is how long a node may take to answer, including the connection and the wait for a silent Sentinel.
+func (c *Connection) nodeTimeout() time.Duration { return max(time.Second, c.Timeout) + c.Timeout }
 
 // exchangeNotes stores on n which nodes are silent, and returns the states with the earlier notes on n. Without the right to do
 // so, it returns the states unchanged. If forget is set, it deletes the notes of nodes that answer.
-func (n Node) exchangeNotes(ctx context.Context, states []NodeState, forget bool) []NodeState {
+func exchangeNotes(ctx context.Context, n Node, states []NodeState, forget bool) []NodeState {
 	host, _ := os.Hostname()
 	known := append([]NodeState(nil), states...)
 	for i, s := range states {

@@ -1,6 +1,6 @@
 //go:build long
 
-package connect
+package conn
 
 import (
 	"strings"
@@ -16,7 +16,7 @@ func TestOneFrozenSentinelDoesNotPreventAConnection(t *testing.T) {
 	d := redistest.StartSentinel(t)
 	d.Sentinels()[0].Stop()
 	url := "redis-sentinel://" + strings.Join(d.Addrs(), ",") + "?master_name=" + d.Name()
-	f := Flags{redis: []string{url}, timeout: 3 * time.Second}
+	f := flagsFor(3*time.Second, url)
 	c, err := f.Open(t.Context(), logr.Discard())
 	if err != nil {
 		t.Fatal(err)

@@ -1,0 +1,103 @@
+// Package conn is the connection of the command to Redis: its flags, and the state of each node.
+package conn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/alicebob/miniredis/v2"
+	"github.com/go-logr/logr"
+	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/connect"
+	"github.com/ndyakov/go-redlock/internal/memredis"
+)
+
+// ErrUnreachable means that too few nodes can be used.
+var ErrUnreachable = errors.New("cannot use Redis")
+
+// Node is one node of a Connection.
+type Node = connect.Node
+
+// Connection is a Manager and its nodes.
+type Connection struct {
+	*connect.Connection
+	Timeout time.Duration // of one command of the Manager
+
+	answered []bool               // by node: in the last NodeStates
+	embedded *miniredis.Miniredis // nil without --embedded
+
+	ctx    context.Context // ends with Close
+	cancel context.CancelFunc
+	group  sync.WaitGroup // what Close waits for
+}
+
+// Open connects to the nodes that the flags name. It returns ErrUnreachable if too few answer; any other error means that a flag is
+// invalid. The caller closes the Connection.
+func (f *Flags) Open(ctx context.Context, log logr.Logger) (*Connection, error) {
+	c, err := f.OpenWithoutPing(log)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := OnMajority(ctx, c, ping); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// OpenWithoutPing is like Open, but does not check whether Redis can be reached.
+func (f *Flags) OpenWithoutPing(log logr.Logger) (*Connection, error) {
+	redis.SetLogger(redisLogger{log})
+	c := &Connection{Timeout: f.config.Manager.OperationTimeout}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	if err := c.open(f, log); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+func (c *Connection) open(f *Flags, log logr.Logger) error {
+	config := f.config
+	config.Manager.Logger = log
+	err := config.ReadEnvironment()
+	switch {
+	case err != nil:
+		return err
+	case f.embedded && len(f.config.Addresses) > 0:
+		return errors.New("--embedded and --redis exclude each other: one Redis is enough")
+	case f.embedded:
+		if c.embedded, err = memredis.Listen(); err != nil {
+			return err
+		}
+		log.Info("Embedded Redis started: it ends with this process", "address", c.embedded.Addr())
+		config = connect.Config{Addresses: []string{c.embedded.Addr()}, Manager: config.Manager}
+	case len(config.Addresses) == 0:
+		config.Addresses = []string{defaultAddress}
+	}
+	c.Connection, err = connect.Open(config)
+	return err
+}
+
+// Close ends the Manager and closes the clients.
+func (c *Connection) Close() {
+	c.cancel()
+	if c.Connection != nil {
+		_ = c.Connection.Close()
+	}
+	c.group.Wait()
+	if c.embedded != nil {
+		c.embedded.Close()
+	}
+}
+
+// redisLogger is the logger of go-redis. It logs connection errors at a high level, because the commands return them too.
+type redisLogger struct{ log logr.Logger }
+
+func (l redisLogger) Printf(_ context.Context, format string, v ...any) {
+	l.log.V(1).Info(fmt.Sprintf(format, v...))
+}

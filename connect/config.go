@@ -1,0 +1,181 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ndyakov/go-redlock/internal/textfile"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// Config says how to reach Redis. Only Addresses is required.
+type Config struct {
+	// Addresses name one Redis, or an odd number of at least three independent ones for Redlock. Each may be a list with
+	// spaces or commas. The package comment has the forms.
+	Addresses []string
+
+	// User and Password replace those in a URL. PasswordFile replaces Password, and is read for each new connection.
+	User, Password, PasswordFile string
+
+	// Credentials, if set, replaces these. It is called for each new connection: use it for the tokens of IAM or Entra ID. It has
+	// about an OperationTimeout, so it should cache its token. Its errors are logged, and must not contain one.
+	Credentials func(context.Context) (user, password string, err error)
+
+	// SentinelPassword is that of the Sentinels themselves. SentinelPasswordFile replaces it, and is read for each new connection.
+	SentinelPassword, SentinelPasswordFile string
+
+	// TLS connects with TLS. A rediss:// URL and each of the next four fields imply it.
+	TLS bool
+
+	// CAFile has the certificates that may sign the server's; the default is the system's. CertFile and KeyFile have the
+	// client's. All are PEM, and are read for each new connection.
+	CAFile, CertFile, KeyFile string
+
+	// ServerName is the name in the server's certificate. The default is the host of the address, also for servers that a
+	// Cluster or a Sentinel names by their IP.
+	ServerName string
+
+	// Manager configures the Manager. Its OperationTimeout also decides the timeouts of the clients.
+	Manager redlock.Config
+
+	sources map[string]string // by setting: the flag or the variable that has set it
+}
+
+// setting is a field of a Config as a flag.Value.
+type setting struct {
+	name, kind, usage string
+	get               func() string
+	parse             func(string) error
+
+	config *Config
+	source string
+}
+
+func newSetting[T comparable](field *T, name, kind, usage string, parse func(string) (T, error)) *setting {
+	return &setting{
+		name: name, kind: kind, usage: usage,
+		get:   func() string { return fmt.Sprint(*field) },
+		parse: func(s string) (err error) { *field, err = parse(s); return err },
+	}
+}
+
+func (c *Config) settings() []*setting {
+	text := func(field *string, name, usage string) *setting {
+		return newSetting(field, name, "string", usage, func(s string) (string, error) { return s, nil })
+	}
+	return []*setting{
+		{name: "redis", kind: "stringArray", get: func() string { return "" }, parse: c.addAddresses,
+			usage: "`address` of Redis: host:port, redis://host:port/db, rediss://... (TLS), unix:///path, " +
+				"redis-sentinel://host,host,host?master_name=NAME or redis-cluster://host,host; give three or more independent ones for Redlock"},
+		text(&c.User, "user", "`name` of the Redis user"),
+		text(&c.PasswordFile, "password-file", "`file` with the password; or set REDLOCK_PASSWORD"),
+		text(&c.SentinelPasswordFile, "sentinel-password-file", "`file` with the password of the Sentinels themselves; or set REDLOCK_SENTINEL_PASSWORD"),
+		newSetting(&c.TLS, "tls", "bool", "connect to Redis with TLS; certificates and a server name imply it", strconv.ParseBool),
+		text(&c.CAFile, "ca", "`file` with the certificates that may sign the server's (default: the system's)"),
+		text(&c.CertFile, "cert", "`file` with the client's certificate"),
+		text(&c.KeyFile, "key", "`file` with the key of the client's certificate"),
+		text(&c.ServerName, "server-name", "`name` in the server's certificate, if it is not the host of the address"),
+		newSetting(&c.Manager.Volatile, "volatile", "bool",
+			"Redis may lose its data: the first term on an empty Redis waits for one lease duration, and epochs follow the clock", strconv.ParseBool),
+		newSetting(&c.Manager.ReplicaAcks, "replica-acks", "int", "`number` of replicas that must confirm each acquisition and renewal", strconv.Atoi),
+		newSetting(&c.Manager.OperationTimeout, "timeout", "duration", "`duration` that the nodes have to answer one command", time.ParseDuration),
+	}
+}
+
+// addAddresses leaves the parsing to Open: package flag would quote a bad value, with its password.
+func (c *Config) addAddresses(list string) error {
+	if c.sources["redis"] == "" {
+		c.Addresses = nil // the program's default
+	}
+	c.Addresses = append(c.Addresses, list)
+	return nil
+}
+
+func (s *setting) Set(value string) error {
+	value = textfile.Trim(value)
+	if s.parse(value) != nil {
+		return textfile.Invalid(s.source, value, s.kind)
+	}
+	if s.config.sources == nil {
+		s.config.sources = make(map[string]string)
+	}
+	s.config.sources[s.name] = s.source
+	return nil
+}
+
+func (s *setting) String() string {
+	if s.get == nil { // package flag asks a zero value
+		return ""
+	}
+	return s.get()
+}
+
+func (s *setting) IsBoolFlag() bool { return s.kind == "bool" }
+
+// Type is for package pflag.
+func (s *setting) Type() string { return s.kind }
+
+// BindFlags adds flags for c, whose fields are their defaults. With the name "redis" they are --redis, --redis-user,
+// --redis-password-file and so on; with "" they are --redis, --user, --password-file. For pflag, use AddGoFlagSet.
+func (c *Config) BindFlags(flags *flag.FlagSet, name string) {
+	for _, s := range c.settings() {
+		full := strings.TrimPrefix(name+"-"+s.name, "-")
+		if s.name == "redis" {
+			full = cmp.Or(name, s.name)
+		}
+		s.config, s.source = c, "--"+full
+		flags.Var(s, full, s.usage)
+		if f := flags.Lookup(full); f.DefValue == "0s" { // which stands for the Manager's default
+			f.DefValue = ""
+		}
+	}
+}
+
+// ReadEnvironment sets the fields that no flag has set from REDLOCK_REDIS, REDLOCK_USER, REDLOCK_PASSWORD_FILE and so on, and the
+// passwords from REDLOCK_PASSWORD and REDLOCK_SENTINEL_PASSWORD. Call it after the flags are parsed.
+func (c *Config) ReadEnvironment() error {
+	c.sources = maps.Clone(c.sources) // c may be a copy
+	for _, s := range c.settings() {
+		s.config, s.source = c, textfile.Variable(s.name)
+		value, given := os.LookupEnv(s.source)
+		if !given || c.sources[s.name] != "" || value == "" && s.name != "redis" {
+			continue
+		}
+		if err := s.Set(value); err != nil {
+			return err
+		}
+	}
+	c.Password = cmp.Or(os.Getenv("REDLOCK_PASSWORD"), c.Password)
+	c.SentinelPassword = cmp.Or(os.Getenv("REDLOCK_SENTINEL_PASSWORD"), c.SentinelPassword)
+	return nil
+}
+
+// nameOf returns what the user calls a setting.
+func (c *Config) nameOf(setting, field string) string {
+	return cmp.Or(c.sources[setting], "connect.Config."+field)
+}
+
+func (c *Config) addresses() (all []address, err error) {
+	name := c.nameOf("redis", "Addresses")
+	if len(c.Addresses) == 0 {
+		return nil, fmt.Errorf("%s is empty: give the address of Redis", name)
+	}
+	for _, list := range c.Addresses {
+		addresses, err := parseAddresses(list)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+		if len(addresses) == 0 { // such as an unset variable of a shell: a default could elect a second leader
+			return nil, fmt.Errorf("%s is %q: there is no address in it; give one, or leave the setting out", name, list)
+		}
+		all = append(all, addresses...)
+	}
+	return all, nil
+}

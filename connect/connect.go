@@ -1,0 +1,146 @@
+// Package connect makes a redlock.Manager from URLs, flags or the environment, with clients whose timeouts suit leases.
+//
+//	leases, err := connect.To("redis:6379")
+//	...
+//	defer leases.Close()
+//	err = election.Lead(ctx, election.Config{Manager: leases.Manager, Name: "importer"}, work)
+//
+// An address has one of these forms. Write rediss for TLS; valkey and valkeys mean the same.
+//
+//	host:6379
+//	redis://user:password@host:6379/2
+//	unix:///run/redis.sock?db=2
+//	redis-sentinel://host,host,host?master_name=NAME
+//	redis-cluster://host,host
+//
+// Three or more addresses are the nodes of a Redlock. Files with passwords and certificates are read for each new connection, so
+// they can be rotated without a restart. No error contains a password.
+package connect
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/maintnotifications"
+
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// Connection is a Manager that owns its clients.
+type Connection struct {
+	*redlock.Manager
+	Nodes []Node
+
+	sockets sockets
+}
+
+// Node is one Redis of a Connection.
+type Node struct {
+	// Name is its address, without user and password.
+	Name string
+
+	// Client is the client that the Manager uses. The Connection closes it.
+	Client redis.UniversalClient
+}
+
+// To is Open with only addresses.
+func To(addresses ...string) (*Connection, error) { return Open(Config{Addresses: addresses}) }
+
+// Open checks c and its files, and returns a Connection. It does not use the network, so a program can start while Redis is away.
+func Open(c Config) (*Connection, error) {
+	addresses, err := c.addresses()
+	if err != nil {
+		return nil, err
+	}
+	if n := c.Manager.ReplicaAcks; n < 0 {
+		return nil, fmt.Errorf("%s is %d: it must not be negative", c.nameOf("replica-acks", "Manager.ReplicaAcks"), n)
+	}
+	if d := c.Manager.OperationTimeout; d < 0 {
+		return nil, fmt.Errorf("%s is %v: it must not be negative", c.nameOf("timeout", "Manager.OperationTimeout"), d)
+	}
+	s, err := c.openSecrets()
+	if err != nil {
+		return nil, err
+	}
+	conn := new(Connection)
+	var nodes []redlock.Node
+	for _, a := range addresses {
+		client, err := c.newClient(a, s, &conn.sockets)
+		if err != nil {
+			return nil, errors.Join(err, conn.closeClients())
+		}
+		conn.Nodes, nodes = append(conn.Nodes, Node{a.String(), client}), append(nodes, client)
+	}
+	if conn.Manager, err = redlock.NewWithConfig(c.Manager, nodes...); err != nil {
+		return nil, errors.Join(err, conn.closeClients())
+	}
+	return conn, nil
+}
+
+// Close closes the Manager, and then the clients. It may be called again.
+func (c *Connection) Close() error {
+	_ = c.Manager.Close() // it fails while a client waits for a silent node, which ends now
+	return c.closeClients()
+}
+
+func (c *Connection) closeClients() (failed error) {
+	c.sockets.close()
+	for _, n := range c.Nodes {
+		if err := n.Client.Close(); !errors.Is(err, redis.ErrClosed) && !errors.Is(err, net.ErrClosed) {
+			failed = errors.Join(failed, err)
+		}
+	}
+	return failed
+}
+
+// String returns the names of the nodes.
+func (c *Connection) String() string {
+	all := make([]string, len(c.Nodes))
+	for i, n := range c.Nodes {
+		all[i] = n.Name
+	}
+	return strings.Join(all, " ")
+}
+
+const (
+	// The least time that a server has for an answer, and a Sentinel or the primary that it names.
+	serverTimeout   = 3 * time.Second
+	sentinelTimeout = 500 * time.Millisecond
+
+	// maxIdleTime is below the time after which usual load balancers drop a connection without a word.
+	maxIdleTime = 25 * time.Second
+)
+
+func (c *Config) newClient(a address, s *secrets, open *sockets) (redis.UniversalClient, error) {
+	credentials, err := c.credentials(a, s)
+	if err != nil {
+		return nil, err
+	}
+	a.tls = a.tls || c.TLS || cmp.Or(c.CAFile, c.CertFile, c.KeyFile, c.ServerName) != ""
+	timeout := max(serverTimeout, c.Manager.OperationTimeout)
+	o := &redis.UniversalOptions{
+		Addrs: a.hosts, IsClusterMode: a.cluster, MasterName: a.master, DB: a.db, CredentialsProviderContext: credentials,
+		DialTimeout: timeout, ReadTimeout: timeout, ContextTimeoutEnabled: true, ConnMaxIdleTime: maxIdleTime,
+		// Otherwise go-redis looks the host up in NewClient, and each connection takes another round trip.
+		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled, EndpointType: maintnotifications.EndpointTypeNone},
+		DialerRetries:            1, // so that a node that refuses connections fails at once
+	}
+	if a.master != "" {
+		// A dial asks all Sentinels and waits for the slowest, so a silent one must fail well before the dial does.
+		timeout = max(sentinelTimeout, c.Manager.OperationTimeout)
+		o.ReadTimeout, o.DialTimeout, o.MaxRetries, o.OnConnect = timeout, 2*timeout, -1, s.authenticateAtSentinel
+	}
+	o.Dialer = (&dialer{address: a, secrets: s, sockets: open, serverName: c.ServerName, timeout: timeout}).dial
+	client := redis.NewUniversalClient(o)
+	if cluster, ok := client.(*redis.ClusterClient); ok {
+		cluster.OnNewNode(func(node *redis.Client) { node.AddHook(handshake{a.tls}) })
+	} else {
+		client.AddHook(handshake{a.tls})
+	}
+	return client, nil
+}

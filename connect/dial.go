@@ -1,0 +1,121 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"syscall"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// dialer opens the connections to the servers of one address.
+type dialer struct {
+	address
+	secrets    *secrets
+	sockets    *sockets
+	serverName string
+	timeout    time.Duration
+}
+
+func (d *dialer) dial(ctx context.Context, _, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	host, _, _ := net.SplitHostPort(addr)
+	conn, err := d.dialAs(ctx, addr, cmp.Or(d.serverName, host))
+	var mismatch x509.HostnameError
+	if d.serverName == "" && isIP(host) && errors.As(err, &mismatch) { // a Cluster or a Sentinel has named the server by its IP
+		for _, given := range d.hosts {
+			if name, _, _ := net.SplitHostPort(given); !isIP(name) && mismatch.Certificate.VerifyHostname(name) == nil {
+				return d.dialAs(ctx, addr, name)
+			}
+		}
+	}
+	return conn, err
+}
+
+func (d *dialer) dialAs(ctx context.Context, addr, serverName string) (net.Conn, error) {
+	network := "tcp"
+	if d.socket {
+		network = "unix"
+	}
+	raw, err := d.sockets.dial(ctx, network, addr)
+	if err != nil || !d.tls {
+		return raw, err
+	}
+	config, err := d.secrets.tlsConfig(serverName)
+	if err == nil {
+		conn := tls.Client(raw, config)
+		if err = conn.HandshakeContext(ctx); err == nil {
+			return tlsConn{conn, raw.(syscall.Conn)}, nil
+		}
+		if !errors.As(err, new(*tls.CertificateVerificationError)) {
+			err = fmt.Errorf("the TLS handshake failed (does this port have TLS?): %w", err)
+		}
+	}
+	_ = raw.Close()
+	return nil, &net.OpError{Op: "dial", Net: network, Addr: raw.RemoteAddr(), Err: err}
+}
+
+// tlsConn shows its socket to the pool of go-redis, which then drops an idle connection that the server has closed.
+type tlsConn struct {
+	net.Conn
+	socket syscall.Conn
+}
+
+func (c tlsConn) SyscallConn() (syscall.RawConn, error) { return c.socket.SyscallConn() }
+
+// handshake is a hook for the first commands of a connection.
+type handshake struct{ tls bool }
+
+func (handshake) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+func (handshake) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return next
+}
+
+func (h handshake) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		if name := cmd.Name(); name != "hello" && name != "auth" {
+			return next(ctx, cmd)
+		}
+		last := &cmd.Args()[len(cmd.Args())-1]
+		password, ok := (*last).(string) // without one, HELLO ends with a number
+		if !ok {
+			return h.explain(next(ctx, cmd))
+		}
+		return h.explain(trySpellings(password, func(p string) error {
+			*last = p
+			err := next(ctx, cmd)
+			if redis.HasErrorPrefix(err, "unknown command") { // the server quotes the arguments
+				return refusal("ERR unknown command " + cmd.Name())
+			}
+			return err
+		}))
+	}
+}
+
+// refusal is an answer of the server in our words.
+type refusal string
+
+func (r refusal) Error() string { return string(r) }
+func (refusal) RedisError()     {}
+
+// explain says why a server may close a new connection.
+func (h handshake) explain(err error) error {
+	if !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.EPIPE) {
+		return err
+	}
+	want := "TLS (write rediss://)"
+	if h.tls {
+		want = "a client certificate"
+	}
+	why := fmt.Errorf("the server closed the connection at HELLO: it may want %s, or be a proxy that does not know HELLO or has no Redis behind it", want)
+	return fmt.Errorf("%w", &net.OpError{Op: "dial", Err: why}) // go-redis unwraps it once; "dial" proves that nothing was sent
+}

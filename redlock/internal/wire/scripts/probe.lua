@@ -1,0 +1,16 @@
+-- Takes a free lease and releases it in one step, which no contender can observe. A server that cannot write refuses the SET even
+-- if the lease is held. The TTL removes the key if the user may not.
+--   KEYS[1] the lease   KEYS[2] the counter, if any
+-- Returns 1, or the error that an acquisition would meet.
+local last = KEYS[2] and base('0')
+if type(last) == 'table' then return last end
+if redis.call('SET', KEYS[1], '0', 'NX', 'PX', 1) then
+  if KEYS[2] then redis.call('INCR', KEYS[1]) end
+  redis.call('PEXPIRE', KEYS[1], 1)
+  redis.call('DEL', KEYS[1])
+elseif last and last ~= '0' then
+  redis.call('SET', KEYS[2], last) -- a write, for the replicas to confirm
+end
+redis.call('GET', KEYS[1])
+redis.call('PTTL', KEYS[1])
+return 1
