@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"strconv"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -19,7 +18,7 @@ var (
 	// ErrNotLeading says that this process does not lead. Nothing was sent.
 	ErrNotLeading = errors.New("not leading")
 
-	// ErrStale says that the passed object has a higher epoch: another process leads. Nothing was sent. If only the stored
+	// ErrStale says that the passed object has a higher epoch, and the error why. Nothing was sent. If only the stored
 	// object has a higher epoch, the API server refuses the write, and apierrors.IsForbidden returns true for the error.
 	ErrStale = errors.New("the object was written under a higher epoch")
 )
@@ -30,16 +29,13 @@ var (
 type Client struct {
 	client.Client
 	fence Fence
+	hides bool
 	epoch func(context.Context) (epoch uint64, leading bool)
 }
 
 // Client returns a client that writes with c. epoch returns the epoch of the current term, and whether this process leads. An
-// epoch of 0 counts as not leading. For the election package, use election.EpochFrom, and pass the context of OnStartedLeading,
-// or one derived from it, to each call. For a resourcelock.Lock:
-//
-//	func(context.Context) (uint64, bool) { return lock.Epoch(), true }
-//
-// Then end the process when the lease is lost, as a manager does: work of one term must not continue in the next.
+// epoch of 0 counts as not leading. Use election.EpochFrom, and pass the context of Reconcile or OnStartedLeading, or one derived
+// from it, to each call.
 func (f Fence) Client(c client.Client, epoch func(context.Context) (epoch uint64, leading bool)) (*Client, error) {
 	switch {
 	case c == nil:
@@ -50,7 +46,7 @@ func (f Fence) Client(c client.Client, epoch func(context.Context) (epoch uint64
 	if err := f.check(); err != nil {
 		return nil, err
 	}
-	return &Client{c, f, epoch}, nil
+	return &Client{Client: c, fence: f, epoch: epoch}, nil
 }
 
 // Epoch returns the epoch of the current term, or ErrNotLeading.
@@ -62,8 +58,36 @@ func (c *Client) Epoch(ctx context.Context) (uint64, error) {
 	return epoch, nil
 }
 
-// Create stamps obj and creates it.
+// HidingStamps returns a client whose Get leaves out the annotations of the fence. Give it to controllerutil.CreateOrUpdate or
+// CreateOrPatch if your function assigns all annotations: they would otherwise see a change every time. Write its objects only with
+// a fenced client, which stamps them again.
+func (c *Client) HidingStamps() *Client {
+	hiding := *c
+	hiding.hides = true
+	return &hiding
+}
+
+// Get reads an object.
+func (c *Client) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
+	err := c.Client.Get(ctx, key, obj, opts...)
+	if err != nil || !c.hides {
+		return err
+	}
+	annotations := maps.Clone(obj.GetAnnotations())
+	delete(annotations, c.fence.annotation())
+	delete(annotations, c.fence.electionAnnotation())
+	if len(annotations) == 0 {
+		annotations = nil
+	}
+	obj.SetAnnotations(annotations)
+	return nil
+}
+
+// Create stamps obj and creates it. A review of access or of a token is a question, and is sent as it is.
 func (c *Client) Create(ctx context.Context, obj client.Object, opts ...client.CreateOption) error {
+	if kind, _ := c.GroupVersionKindFor(obj); kind.Group == "authorization.k8s.io" || kind.Group == "authentication.k8s.io" {
+		return c.Client.Create(ctx, obj, opts...)
+	}
 	return c.writeStamped(ctx, obj, func() error { return c.Client.Create(ctx, obj, opts...) })
 }
 
@@ -79,34 +103,12 @@ func (c *Client) writeStamped(ctx context.Context, obj client.Object, write func
 		return err
 	}
 	before := obj.GetAnnotations()
-	c.stamp(obj, epoch)
+	c.stamp(ctx, obj, epoch)
 	if err := write(); err != nil {
 		obj.SetAnnotations(before)
-		return err
+		return c.explainRefusal(ctx, obj, epoch, err)
 	}
 	return nil
-}
-
-// epochFor returns the epoch of the current term, or ErrStale if obj has a higher one: the API server would refuse the write.
-func (c *Client) epochFor(ctx context.Context, obj client.Object) (uint64, error) {
-	epoch, err := c.Epoch(ctx)
-	if err != nil {
-		return 0, err
-	}
-	stored, err := c.fence.EpochOf(obj)
-	if err == nil && stored > epoch {
-		err = fmt.Errorf("%s has epoch %d, and this term has %d: %w", client.ObjectKeyFromObject(obj), stored, epoch, ErrStale)
-	}
-	return epoch, err
-}
-
-func (c *Client) stamp(obj metav1.Object, epoch uint64) {
-	annotations := maps.Clone(obj.GetAnnotations())
-	if annotations == nil {
-		annotations = make(map[string]string)
-	}
-	annotations[c.fence.annotation()] = strconv.FormatUint(epoch, 10)
-	obj.SetAnnotations(annotations)
 }
 
 // Patch stamps the patch and sends it. A JSON patch cannot be stamped: it returns an error.
@@ -117,17 +119,17 @@ func (c *Client) Patch(ctx context.Context, obj client.Object, patch client.Patc
 	}
 	// Without an epoch in obj, a patch that removes the last annotation would replace all annotations with null.
 	after := obj.DeepCopyObject().(client.Object)
-	c.stamp(after, epoch)
+	c.stamp(ctx, after, epoch)
 	fields, err := fieldsOf(patch, after)
 	if err != nil {
 		return err
 	}
 	// The patch needs the epoch even if obj has it already: the stored object may have another one by now.
-	stamped, err := withMetadata(patch.Type(), fields, strconv.FormatUint(epoch, 10), "annotations", c.fence.annotation())
+	stamped, err := c.withStamps(ctx, patch.Type(), fields, epoch)
 	if err != nil {
 		return err
 	}
-	return c.Client.Patch(ctx, obj, stamped, opts...)
+	return c.explainRefusal(ctx, obj, epoch, c.Client.Patch(ctx, obj, stamped, opts...))
 }
 
 // Apply stamps obj and applies it.
@@ -137,15 +139,18 @@ func (c *Client) Apply(ctx context.Context, obj runtime.ApplyConfiguration, opts
 		return err
 	}
 	if object, ok := obj.(metav1.Object); ok { // unstructured
-		c.stamp(object, epoch)
-		return c.Client.Apply(ctx, obj, opts...)
+		c.stamp(ctx, object, epoch)
+	} else { // generated apply configurations have no common method for annotations; JSON adds to the existing ones
+		stamps, _ := json.Marshal(c.stamps(ctx, epoch))
+		if err := json.Unmarshal(fmt.Appendf(nil, `{"metadata":{"annotations":%s}}`, stamps), obj); err != nil {
+			return fmt.Errorf("stamping a %T with an epoch: %w", obj, err)
+		}
 	}
-	// The generated apply configurations have no common method to set an annotation. JSON adds it to the existing ones.
-	stamp := fmt.Sprintf(`{"metadata":{"annotations":{%q:"%d"}}}`, c.fence.annotation(), epoch)
-	if err := json.Unmarshal([]byte(stamp), obj); err != nil {
-		return fmt.Errorf("stamping a %T with an epoch: %w", obj, err)
+	if err = c.Client.Apply(ctx, obj, opts...); err == nil {
+		return nil
 	}
-	return c.Client.Apply(ctx, obj, opts...)
+	fields, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(obj)
+	return c.explainRefusal(ctx, &unstructured.Unstructured{Object: fields}, epoch, err)
 }
 
 // fieldsOf returns the fields that the patch sets.

@@ -3,13 +3,14 @@ package fenced
 import (
 	"context"
 	"errors"
-	"strconv"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/ndyakov/go-redlock/internal/backoff"
 )
 
 // writeConditional is for writes that cannot have an epoch. It calls write with a resourceVersion at which the stored object has the
@@ -28,18 +29,23 @@ func (c *Client) writeConditional(ctx context.Context, obj client.Object, versio
 			return err
 		}
 	}
-	stampAndWrite := func() error {
+	tried := ""
+	for attempt := 1; ; attempt++ {
 		stamped, err := c.stampStored(ctx, obj, epoch, version, dryRun)
 		if err != nil {
 			return err
 		}
-		return write(epoch, stamped)
+		// A second conflict at one version has another cause, such as a precondition.
+		if err = write(epoch, stamped); version != "" || !apierrors.IsConflict(err) || stamped == tried || attempt == maxAttempts {
+			return err
+		}
+		tried = stamped
+		backoff.Sleep(ctx, backoff.UpTo(10*time.Millisecond<<min(attempt, 7)))
 	}
-	if version != "" {
-		return stampAndWrite()
-	}
-	return retry.RetryOnConflict(retry.DefaultBackoff, stampAndWrite)
 }
+
+// maxAttempts bounds a write that others keep overtaking, to about a minute.
+const maxAttempts = 100
 
 // stampStored sets the epoch in the stored object, and returns its new resourceVersion. If version is not empty, the stored
 // object must have it. obj does not change.
@@ -48,13 +54,13 @@ func (c *Client) stampStored(ctx context.Context, obj client.Object, epoch uint6
 	if version != "" {
 		fields["metadata"] = map[string]any{"resourceVersion": version}
 	}
-	patch, err := withMetadata(types.MergePatchType, fields, strconv.FormatUint(epoch, 10), "annotations", c.fence.annotation())
+	patch, err := c.withStamps(ctx, types.MergePatchType, fields, epoch)
 	if err != nil {
 		return "", err
 	}
 	stored := obj.DeepCopyObject().(client.Object)
 	err = c.Client.Patch(ctx, stored, patch, &client.PatchOptions{DryRun: dryRun})
-	return stored.GetResourceVersion(), err
+	return stored.GetResourceVersion(), c.explainRefusal(ctx, obj, epoch, err)
 }
 
 // Delete stamps the stored object, unless obj has the epoch already, and deletes it if nobody has written it since.

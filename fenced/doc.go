@@ -15,7 +15,7 @@
 //
 // Install the policy once per cluster, by [Fence.Install] or with kubectl:
 //
-//	kubectl apply -k 'github.com/ndyakov/go-redlock/fenced?ref=v0.1.0'
+//	kubectl apply -k 'github.com/ndyakov/go-redlock/fenced?ref=v0.2.0'
 //
 // It needs Kubernetes 1.30 or later. Without the policy, the annotation protects nothing.
 //
@@ -39,8 +39,12 @@
 //   - Writes of other clients. The policy accepts them if they keep the annotation, as kubectl edit, label and apply do. It
 //     refuses a write that removes or lowers it, as kubectl replace and kubectl rollout undo may.
 //
-// # When Redis loses its data
+// # An object with a higher epoch
 //
-// Epochs then start from 1 again, and the policy would refuse all writes of new leaders. [Fence.Floor] reads the highest epoch of
-// all objects. Set it as the FenceFloor of the election.
+// An object from a backup, or from before Redis lost its data, may have a higher epoch than the leader. Its write then fails. If
+// Redis confirms that the leader still holds its lease, the leader steps down, and the next term has an epoch above the object's.
+// [Fence.Floor] as the FenceFloor of the election avoids that for objects that exist when a term begins.
+//
+// A second annotation, whose key ends in "-of", names the election. Epochs of different elections or shards cannot be compared,
+// and the error says so. Write an object that they share with the embedded client.
 package fenced

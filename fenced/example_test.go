@@ -92,16 +92,3 @@ func ExampleFence_YAML() {
 	//         resources: ["deployments", "deployments/status"]
 	//         operations: ["CREATE", "UPDATE"]
 }
-
-// A client for work that does not run in OnStartedLeading but is led by a resourcelock.Lock.
-func ExampleFence_Client() {
-	var (
-		mgr  ctrl.Manager
-		lock interface{ Epoch() uint64 } // *resourcelock.Lock, which the manager elects with
-	)
-	api, err := fenced.Fence{}.Client(mgr.GetClient(), func(context.Context) (uint64, bool) { return lock.Epoch(), true })
-	if err != nil {
-		log.Fatal(err)
-	}
-	_ = api // for the reconcilers
-}

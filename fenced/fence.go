@@ -67,7 +67,7 @@ func (f Fence) EpochOf(obj client.Object) (uint64, error) {
 }
 
 // Floor returns a function for the FenceFloor of an election. It lists objects of the type of list, and returns their highest
-// epoch, or 0. It ignores annotations that are not an epoch. It is safe for concurrent use.
+// epoch, or 0. It ignores annotations that are not an epoch, or that are above 2^62. It is safe for concurrent use.
 //
 // The function is called before the candidate leads. Pass a reader without a cache, such as a manager's GetAPIReader: a cache may be
 // outdated or not started. For many objects a metav1.PartialObjectMetadataList is the cheapest list.
@@ -78,7 +78,7 @@ func (f Fence) Floor(api client.Reader, list client.ObjectList, opts ...client.L
 			return 0, fmt.Errorf("reading the epochs of objects: %w", err)
 		}
 		err = meta.EachListItem(all, func(item runtime.Object) error {
-			if epoch, err := f.EpochOf(item.(client.Object)); err == nil {
+			if epoch, err := f.EpochOf(item.(client.Object)); err == nil && epoch <= maxFloor {
 				highest = max(highest, epoch)
 			}
 			return nil

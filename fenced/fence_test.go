@@ -43,7 +43,7 @@ func TestEpochOfReadsAnyUint64AndNothingElse(t *testing.T) {
 
 func TestClientRefusesAnObjectWithAHigherEpoch(t *testing.T) {
 	c := &Client{epoch: func(context.Context) (uint64, bool) { return 5, true }}
-	for annotation, want := range map[string]error{"": nil, "4": nil, "5": nil, "6": ErrStale, "18446744073709551615": ErrStale} {
+	for annotation, want := range map[string]error{"": nil, "4": nil, "5": nil, "6": ErrStale, "9223372036854775807": ErrStale, "9999999999999999999": nil} {
 		if epoch, err := c.epochFor(t.Context(), configMap(annotation)); epoch != 5 || !errors.Is(err, want) {
 			t.Errorf("over epoch %q: %d, %v, want %v", annotation, epoch, err, want)
 		}

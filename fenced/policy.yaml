@@ -7,9 +7,8 @@
 # CREATE: the epoch, if there is one, must be a number.
 # Objects without the annotation are not affected.
 #
-# If Redis has lost its data and epochs start from 1 again, raise the counter. Do not lower the epochs of objects:
-#   redis-cli set '{namespace/name}:epoch' HIGHEST
-# To change an epoch by hand, delete the binding, change the object, and apply this file again.
+# To reset an object whose epoch is 57, remove the epoch and name it in one write:
+#   kubectl annotate --overwrite KIND NAME redlock.ndyakov.github.io/epoch- redlock.ndyakov.github.io/epoch-of=reset-57
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -28,18 +27,20 @@ spec:
     - name: stored
       expression: >-
         request.operation == 'CREATE' ? '' : oldObject.?metadata.?annotations[?'redlock.ndyakov.github.io/epoch'].orValue('')
-    # An epoch is a uint64, and uint() fails above its range. Strings of the same length compare like their numbers.
+    # Redis counts to 2^63-1. Strings of the same length compare like their numbers.
     - name: valid
       expression: >-
-        variables.epoch.matches('^[1-9][0-9]{0,19}$') &&
-        (size(variables.epoch) < 20 || variables.epoch <= '18446744073709551615')
+        variables.epoch.matches('^[1-9][0-9]{0,18}$') &&
+        (size(variables.epoch) < 19 || variables.epoch <= '9223372036854775807')
     # An invalid epoch that was stored before this policy can be corrected.
     - name: comparable
       expression: >-
-        variables.stored.matches('^[1-9][0-9]{0,19}$') &&
-        (size(variables.stored) < 20 || variables.stored <= '18446744073709551615')
+        variables.stored.matches('^[1-9][0-9]{0,18}$') &&
+        (size(variables.stored) < 19 || variables.stored <= '9223372036854775807')
   validations:
-    - expression: variables.epoch != '' || variables.stored == ''
+    - expression: >-
+        variables.epoch != '' || !variables.comparable ||
+        object.?metadata.?annotations[?'redlock.ndyakov.github.io/epoch-of'].orValue('') == 'reset-' + variables.stored
       reason: Forbidden
       message: the annotation redlock.ndyakov.github.io/epoch must not be removed
     - expression: variables.epoch == '' || variables.valid

@@ -6,6 +6,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
@@ -39,7 +40,7 @@ func (s *subResource) Update(ctx context.Context, obj client.Object, opts ...cli
 	version := body.GetResourceVersion()
 	err := s.of.writeConditional(ctx, obj, version, o.DryRun, func(epoch uint64, stamped string) error {
 		body.SetResourceVersion(stamped)
-		s.of.stamp(body, epoch) // for some resources, annotations are stored together with the status
+		s.of.stamp(ctx, body, epoch) // for some resources, annotations are stored together with the status
 		return s.SubResourceClient.Update(ctx, obj, opts...)
 	})
 	if err != nil && version == "" {
@@ -55,6 +56,14 @@ func (s *subResource) Patch(ctx context.Context, obj client.Object, patch client
 	body := obj
 	if o.SubResourceBody != nil {
 		body = o.SubResourceBody
+	}
+	if o.SubResourceBody == nil && patch.Type() != types.ApplyPatchType { // the patch must not remove the stamps
+		epoch, err := s.of.Epoch(ctx)
+		if err != nil {
+			return err
+		}
+		body = obj.DeepCopyObject().(client.Object)
+		s.of.stamp(ctx, body, epoch)
 	}
 	fields, err := fieldsOf(patch, body)
 	if err != nil {

@@ -5,6 +5,7 @@ package envtest
 import (
 	"context"
 	"errors"
+	"maps"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -74,7 +75,9 @@ func TestFencedClient(t *testing.T) {
 	a := applied()
 	must(during(t, api, 5).Apply(ctx, a, client.FieldOwner("test"), client.ForceOwnership))
 	checkEpoch(t, api, cm, "5")
-	if a.ResourceVersion == nil || a.Data["patched"] != "again" || a.Data["applied"] != "yes" {
+	plain := applied() // controller-runtime v0.23.0 itself leaves no answer in it
+	must(api.Apply(ctx, plain, client.FieldOwner("plain"), client.DryRunAll))
+	if (a.ResourceVersion == nil) != (plain.ResourceVersion == nil) || !maps.Equal(a.Data, plain.Data) {
 		t.Errorf("Apply left no answer of the server's in what was applied: %v", a)
 	}
 

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	appsv1apply "k8s.io/client-go/applyconfigurations/apps/v1"
 	autoscalingv1apply "k8s.io/client-go/applyconfigurations/autoscaling/v1"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ndyakov/go-redlock/fenced"
@@ -188,7 +189,7 @@ func TestFencedScale(t *testing.T) {
 	}
 	apply := func(epoch uint64, replicas int32) error {
 		return during(t, api, epoch).SubResource("scale").Apply(ctx, appsv1apply.Deployment(d.Name, namespace), &client.SubResourceApplyOptions{
-			ApplyOptions:    client.ApplyOptions{FieldManager: "test", Force: new(true)},
+			ApplyOptions:    client.ApplyOptions{FieldManager: "test", Force: ptr.To(true)},
 			SubResourceBody: autoscalingv1apply.Scale().WithName(d.Name).WithNamespace(namespace).WithSpec(autoscalingv1apply.ScaleSpec().WithReplicas(replicas)),
 		})
 	}

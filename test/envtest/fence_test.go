@@ -96,13 +96,13 @@ func TestFenceComparesEpochs(t *testing.T) {
 		{"1", "2", ""},
 		{"2", "2", ""},
 		{"9", "10", ""},
-		{maxInt64, "9223372036854775808", ""},
-		{maxInt64, maxUint64, ""},
-		{maxUint64, maxUint64, ""},
+		{maxInt64, maxInt64, ""},
+		{maxInt64, "9223372036854775808", "not an epoch"},
+		{"", "9999999999999999999", "not an epoch"},
+		{"", maxUint64, "not an epoch"},
 		{"2", "1", "epoch 1 is stale: epoch 2 has written"},
 		{"10", "9", "epoch 9 is stale: epoch 10 has written"},
-		{maxUint64, "18446744073709551614", "is stale"},
-		{"9223372036854775808", maxInt64, "is stale"},
+		{maxInt64, "9223372036854775806", "is stale"},
 		{"2", "", "must not be removed"},
 		{"2", "0", "not an epoch"},
 		{"2", "x", "not an epoch"},
@@ -204,7 +204,7 @@ func TestFloorIsTheHighestEpochOfObjects(t *testing.T) {
 		}
 	}
 	check(0)
-	for name, epoch := range map[string]string{"a": "7", "b": "12", "c": "", "d": "9", "unlabelled": "13"} {
+	for name, epoch := range map[string]string{"a": "7", "b": "12", "c": "", "d": "9", "e": "9223372036854775806", "unlabelled": "13"} {
 		cm := fencedObject(namespace, name, epoch)
 		if name == "unlabelled" {
 			cm.Labels = nil

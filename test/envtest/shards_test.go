@@ -4,6 +4,7 @@ package envtest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/transport"
+	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
@@ -24,6 +26,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/priorityqueue"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/server"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/ndyakov/go-redlock/election"
@@ -94,7 +97,7 @@ func (w *world) shardedReplica(l *ledger, name string, wrap ...transport.Wrapper
 	mgr, err := ctrl.NewManager(cfg, ctrl.Options{
 		Metrics:    server.Options{BindAddress: "0"},
 		Cache:      cache.Options{DefaultNamespaces: map[string]cache.Config{w.namespace: {}}},
-		Controller: config.Controller{SkipNameValidation: new(true)}, // all replicas are in this process
+		Controller: config.Controller{SkipNameValidation: ptr.To(true)}, // all replicas are in this process
 	})
 	if err != nil {
 		w.t.Fatal(err)
@@ -111,6 +114,7 @@ func (w *world) shardedReplica(l *ledger, name string, wrap ...transport.Wrapper
 	}
 	err = ctrl.NewControllerManagedBy(mgr).
 		For(&corev1.ConfigMap{}, builder.WithPredicates(sharding.Predicate())).
+		Owns(&corev1.Secret{}).
 		WatchesRawSource(sharding.Source(mgr.GetCache(), &corev1.ConfigMapList{})).
 		Complete(sharding.Reconciler(reconcile.Func(func(ctx context.Context, request reconcile.Request) (reconcile.Result, error) {
 			epoch, _ := election.EpochFrom(ctx)
@@ -213,7 +217,7 @@ func TestNewReplicaLeadsNoShardBeforeItsCacheIsFilled(t *testing.T) {
 		ask := sync.OnceFunc(func() { close(asked) })
 		w.shardedReplica(l, "b", func(next http.RoundTripper) http.RoundTripper {
 			return roundTripper(func(r *http.Request) (*http.Response, error) {
-				if strings.HasSuffix(r.URL.Path, "/configmaps") {
+				if strings.HasSuffix(r.URL.Path, "/secrets") { // which the controller only owns
 					ask()
 					select {
 					case <-answer:
@@ -234,9 +238,9 @@ func TestNewReplicaLeadsNoShardBeforeItsCacheIsFilled(t *testing.T) {
 }
 
 // Otherwise changes of objects would wait until all objects of the new shards are reconciled.
-func TestObjectsOfNewShardsHaveALowPriority(t *testing.T) {
+func TestObjectsOfNewShardsPassThePredicatesAndHaveALowPriority(t *testing.T) {
 	w := newWorld(t, 1, short)
-	if err := w.api.Create(t.Context(), w.object(1)); err != nil {
+	if err := errors.Join(w.api.Create(t.Context(), w.object(0)), w.api.Create(t.Context(), w.object(1))); err != nil {
 		t.Fatal(err)
 	}
 	sharding, err := shardctrl.New(shards.Config{Manager: w.manager(), Namespace: w.namespace, Name: "objects", Shards: 1})
@@ -245,7 +249,8 @@ func TestObjectsOfNewShardsHaveALowPriority(t *testing.T) {
 	}
 	queue := priorityqueue.New[reconcile.Request]("priority")
 	defer queue.ShutDown()
-	if err := sharding.Source(w.api, &corev1.ConfigMapList{}, client.InNamespace(w.namespace)).Start(t.Context(), queue); err != nil {
+	notFirst := shardctrl.WithPredicates(predicate.NewPredicateFuncs(func(o client.Object) bool { return o.GetName() != w.object(0).Name }))
+	if err := sharding.Source(w.api, &corev1.ConfigMapList{}, notFirst, client.InNamespace(w.namespace)).Start(t.Context(), queue); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())

@@ -1,0 +1,121 @@
+//go:build envtest
+
+package envtest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	authorizationv1 "k8s.io/api/authorization/v1"
+	corev1apply "k8s.io/client-go/applyconfigurations/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+
+	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/fenced"
+	"github.com/ndyakov/go-redlock/internal/backoff"
+)
+
+// inTerm calls write in a new term of an election.
+func (w *world) inTerm(name string, write func(context.Context, *fenced.Client) error) error {
+	api, err := fenced.Fence{}.Client(w.api, election.EpochFrom)
+	if err != nil {
+		return err
+	}
+	cfg := election.Config{Manager: w.manager(), Namespace: w.namespace, Name: name, QuorumFencing: true}
+	return election.Lead(w.t.Context(), cfg, func(ctx context.Context) error {
+		err := write(ctx, api)
+		if err != nil {
+			backoff.Sleep(ctx, time.Second) // in which it would be told to step down
+		}
+		return err
+	})
+}
+
+func TestLeaderGetsATermAboveARestoredObject(t *testing.T) {
+	inBoth(t, short, func(t *testing.T, w *world) {
+		installFence(t, w.api, w.namespace)
+		for name, write := range map[string]func(context.Context, *fenced.Client) error{
+			"update": func(ctx context.Context, c *fenced.Client) error {
+				return c.Update(ctx, fencedObject(w.namespace, "update", "57"))
+			},
+			"delete": func(ctx context.Context, c *fenced.Client) error {
+				return c.Delete(ctx, fencedObject(w.namespace, "delete", ""))
+			},
+			"apply": func(ctx context.Context, c *fenced.Client) error {
+				return c.Apply(ctx, corev1apply.ConfigMap("apply", w.namespace), client.FieldOwner("test"), client.ForceOwnership)
+			},
+		} {
+			checkRefused(t, w.api.Create(t.Context(), fencedObject(w.namespace, name, "57")), "")
+			if err := w.inTerm(name, write); !errors.Is(err, election.ErrSteppedDown) {
+				t.Errorf("%s in the first term: %v", name, err)
+			}
+			checkRefused(t, w.inTerm(name, write), "")
+		}
+		checkEpoch(t, w.api, fencedObject(w.namespace, "update", ""), "58")
+	})
+}
+
+func TestEpochOfAnotherShardIsExplainedAndCanBeReset(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 1, short)
+	installFence(t, w.api, w.namespace)
+	cm := fencedObject(w.namespace, "shared", "")
+	update := func(ctx context.Context, c *fenced.Client) error { return c.Update(ctx, cm) }
+	checkRefused(t, errors.Join(w.api.Create(t.Context(), cm), w.inTerm("group/0", update), w.inTerm("group/0", update)), "")
+	err := w.inTerm("group/1", update)
+	if !errors.Is(err, fenced.ErrStale) || errors.Is(err, election.ErrSteppedDown) || !strings.Contains(err.Error(), `group/0", and cannot be compared`) {
+		t.Error(err)
+	}
+	cm.Annotations = map[string]string{fenced.DefaultAnnotation + "-of": "reset-1"}
+	checkRefused(t, w.api.Update(t.Context(), cm), "must not be removed")
+	cm.Annotations[fenced.DefaultAnnotation+"-of"] = "reset-2"
+	checkRefused(t, w.api.Update(t.Context(), cm), "")
+	checkRefused(t, w.inTerm("group/2", update), "")
+	checkEpoch(t, w.api, cm, "1")
+}
+
+func TestFencedClientDoesWhatThePlainOneDoes(t *testing.T) {
+	t.Parallel()
+	plain, namespace := newNamespace(t)
+	installFence(t, plain, namespace)
+	ctx, api := t.Context(), during(t, plain, 3)
+
+	d := newDeployment(t, api, namespace)
+	var writers sync.WaitGroup
+	for writer := range int64(9) {
+		writers.Go(func() {
+			for i := range int64(10) {
+				changed := d.DeepCopyObject().(client.Object)
+				changed.SetAnnotations(nil)
+				setStatus(t, changed, 1+10*writer+i)
+				checkRefused(t, api.Status().Patch(ctx, changed, client.MergeFrom(d)), "")
+			}
+		})
+	}
+	writers.Wait()
+
+	for i, want := range []controllerutil.OperationResult{"created", "unchanged", "updated", "unchanged"} {
+		cm := fencedObject(namespace, "cm", "")
+		got, err := controllerutil.CreateOrUpdate(ctx, api.HidingStamps(), cm, func() error {
+			cm.Annotations = map[string]string{"a": fmt.Sprint(i / 2)}
+			return nil
+		})
+		if got != want || err != nil {
+			t.Errorf("CreateOrUpdate %d: %s (%v), want %s", i, got, err, want)
+		}
+		checkEpoch(t, plain, cm, "3")
+	}
+
+	review := &authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
+		Groups: []string{"system:masters"}, ResourceAttributes: &authorizationv1.ResourceAttributes{Verb: "get", Resource: "pods"},
+	}}
+	if err := api.Create(ctx, review); err != nil || !review.Status.Allowed {
+		t.Errorf("the review says %v: %v", review.Status, err)
+	}
+}
