@@ -1,0 +1,55 @@
+package electiontest_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/electiontest"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func TestLeaderMeetsEachFaultInVirtualTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { meetFaults(t, 0) })
+}
+
+func TestLeaderMeetsEachFaultInRealTime(t *testing.T) { meetFaults(t, 2*time.Second) }
+
+func meetFaults(t *testing.T, lease time.Duration) {
+	r := electiontest.New(t)
+	epoch := uint64(0)
+	for i, c := range []struct {
+		fault func()
+		want  error
+	}{
+		{func() { r.LoseLease("", "job") }, election.ErrLost},
+		{func() { r.LetAnotherLead("", "job")() }, election.ErrSteppedDown},
+		{r.Cut, election.ErrLost},
+	} {
+		began, ended := make(chan struct{}), make(chan error)
+		go func() {
+			ended <- election.Lead(t.Context(), election.Config{Manager: r.Manager, Name: "job", Identity: "mine", LeaseDuration: lease},
+				func(ctx context.Context) error { close(began); <-ctx.Done(); return nil })
+		}()
+		<-began
+		l := r.AwaitLeader("", "job")
+		if l.Identity != "mine" || l.Epoch <= epoch {
+			t.Errorf("%v leads after epoch %d", l, epoch)
+		}
+		epoch = l.Epoch
+		c.fault()
+		if err := <-ended; !errors.Is(err, c.want) {
+			t.Errorf("fault %d: %v, want %v", i, err, c.want)
+		}
+	}
+}
+
+func TestShortLeaseDurationNeedsNoOtherSetting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { meetFaults(t, 500*time.Millisecond) })
+}
