@@ -14,9 +14,9 @@ export REDISTEST_REQUIRED := 1
 # By default the race detector delays the exit of each process by a second.
 export GORACE ?= atexit_sleep_ms=0
 # miniredis makes a new interpreter for each call of a script.
-test test-long test-servers sim mutants: export GOGC ?= 400
+test test-long test-versions test-servers sim mutants: export GOGC ?= 400
 
-TAGS := long,model,envtest,kind,chaos,servers
+TAGS := long,model,envtest,kind,chaos,servers,compat
 # Many tests wait, so more packages run than there are cores. The Lua interpreter of miniredis shares nothing between goroutines,
 # and with the race detector it would take most of the time.
 RACE := -race -gcflags=github.com/yuin/gopher-lua/...=-race=false -vet=off -shuffle=on -timeout 9m -p 4
@@ -40,13 +40,22 @@ help: ## list the targets
 
 .PHONY: test
 test: redis-server c-compiler ## the quick tests of every product package, with the race detector and real redis-server processes
-	$(GO) test $(RACE) $(TESTFLAGS) $(addsuffix /...,./redlock ./resourcelock ./cmd ./shards ./election ./fenced ./examples ./internal)
-	@set -e; for module in $(filter integrations/% examples/%,$(NESTED)); do $(GO) -C $$module test $(RACE) $(TESTFLAGS) ./...; done
+	$(GO) test $(RACE) $(TESTFLAGS) $(addsuffix /...,./redlock ./resourcelock ./cmd ./shards ./election ./connect ./redlockctrl ./electiontest ./fenced ./examples ./internal)
+	@set -e; for module in $(filter integrations/%,$(NESTED)); do $(GO) -C $$module test $(RACE) $(TESTFLAGS) ./...; done
 
 .PHONY: test-long
 test-long: redis-server c-compiler prometheus sqlite3 interpreters ## the tests with the build tag long, which need other programs or much time, and the suites in test/
 	@GO="$(GO)" hack/test-long.sh $(RACE) $(TESTFLAGS)
 	$(GO) test $(RACE) -p 1 $(TESTFLAGS) ./test/... ./hack/...
+	$(GO) -C examples/cron test $(RACE) $(TESTFLAGS) ./...
+
+.PHONY: test-versions
+test-versions: redis-server ## the library with the newest go-redis, client-go and controller-runtime (UPDATE=1: look for newer ones), and the oldest Go
+	@GO="$(GO)" hack/test-versions.sh $(TESTFLAGS)
+
+.PHONY: test-compat
+test-compat: redis-server ## the API and the command against the released commit
+	@GO="$(GO)" hack/test-compat.sh $(TESTFLAGS)
 
 .PHONY: test-all
 test-all: test test-long ## both
@@ -181,7 +190,7 @@ demo-shards: ## replicas share the objects of a controller, one is killed, anoth
 	$(GO) run ./examples/sharded-controller
 
 .PHONY: ci
-ci: lint test-all test-envtest test-ui bench-smoke demo demo-redis ## what a pull request must pass
+ci: lint test-all test-versions test-compat test-envtest test-ui bench-smoke demo demo-redis ## what a pull request must pass
 
 .PHONY: release-check
 release-check: ## check the committed sources before a tag (STRICT=1: like the release workflow)

@@ -15,7 +15,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
-          go-version-file: go.mod
+          go-version: stable
           cache-dependency-path: "**/go.sum"
       - run: sudo make redis-server prometheus chromium
       - run: make lint
@@ -32,7 +32,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
-          go-version-file: go.mod
+          go-version: stable
           cache-dependency-path: "**/go.sum"
       - uses: actions/cache@v4
         with:
@@ -40,3 +40,18 @@ jobs:
           key: envtest-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('hack/envtest/*') }}
       - run: sudo make redis-server
       - run: make test-envtest
+
+  versions:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # for the released commit
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable
+          cache-dependency-path: "**/go.sum"
+      - run: sudo make redis-server
+      - run: make test-compat test-versions UPDATE=1
+      - run: GOTOOLCHAIN=go1.25.0 make test

@@ -1,4 +1,4 @@
-# Builds the redlock command for a tag such as v0.1.0, and attests where the binaries come from. CONTRIBUTING.md has the steps before.
+# Builds the redlock command for a tag such as v0.2.0, and attests where the binaries come from. CONTRIBUTING.md has the steps before.
 name: release
 on:
   push:

@@ -28,7 +28,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
-          go-version-file: go.mod
+          go-version: stable
       - run: sudo make redis-server
       - run: sudo apt-get install -y debian-archive-keyring # hack/servers.sh verifies Debian's packages with it
         if: contains(matrix.run, 'test-servers')
@@ -58,7 +58,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
-          go-version-file: go.mod
+          go-version: stable
       - run: brew install redis
         if: runner.os == 'macOS'
       - run: go vet ./...

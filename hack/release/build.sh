@@ -12,11 +12,16 @@ mkdir -p "$out"
 out=$(cd "$out" && pwd)
 . "$(dirname "${BASH_SOURCE[0]}")/published.sh"
 
+licences=$(GOMODCACHE=$modules "$GO" -C "$top/hack/release" tool -n go-licenses)
 unset GOBIN GOEXPERIMENT GOAMD64 GOARM64 GODEBUG
 for platform in "${platforms[@]}"; do
 	os=${platform%/*} arch=${platform#*/} suffix=
 	if [ "$os" = windows ]; then suffix=.exe; fi
 	GOPATH=$work/$os-$arch GOOS=$os GOARCH=$arch "$GO" install -trimpath -ldflags '-s -w' "$module/cmd/redlock@$version"
 	mv "$(find "$work/$os-$arch/bin" -type f)" "$out/redlock-$version-$os-$arch$suffix"
+	notices=$work/licences-$os-$arch
+	(cd "$work/clone" && GOOS=$os GOARCH=$arch "$licences" save ./cmd/redlock --save_path "$notices")
+	install -D -m 644 "$("$GO" env GOROOT)/LICENSE" "$notices/go/LICENSE"
+	(cd "$notices" && find . -type f | LC_ALL=C sort | xargs tail -n +1) >"$out/redlock-$version-$os-$arch-licences.txt"
 done
 (cd "$out" && sha256sum redlock-"$version"-* >SHA256SUMS && cat SHA256SUMS)

@@ -4,6 +4,7 @@ go 1.26.0
 
 tool (
 	github.com/google/go-licenses/v2
+	golang.org/x/exp/cmd/apidiff
 	golang.org/x/exp/cmd/gorelease
 	golang.org/x/vuln/cmd/govulncheck
 )

@@ -1,7 +1,7 @@
 // Command release writes the committed modules of a clone into a folder that the go command can use as GOPROXY, so that they can
 // be installed and built as published before there is a tag.
 //
-//	release -version v0.1.0 -revision HEAD CLONE PROXY
+//	release -version v0.2.0 -revision HEAD CLONE PROXY
 package main
 
 import (

@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Checks the two promises of docs/compatibility.md against the released commit. Arguments go to `go test`.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+GO=${GO:-go} released=554a870
+old=${XDG_CACHE_HOME:-$HOME/.cache}/go-redlock/released-$released
+apidiff=$("$GO" -C hack/release tool -n apidiff)
+packages="election fenced redlock redlock/redlockprom resourcelock shards shards/shardctrl integrations/cron integrations/gocron"
+
+if [ ! -x "$old/redlock.bin" ]; then
+	mkdir -p "$old"
+	git archive $released | tar -x -C "$old"
+	for package in $packages; do (cd "$old/$package" && "$apidiff" -w api .); done
+	"$GO" -C "$old" build -o redlock.bin ./cmd/redlock
+fi
+for package in $packages; do
+	broken=$(cd "$package" && "$apidiff" -incompatible "$old/$package/api" .)
+	[ -z "$broken" ] || { printf '%s breaks programs:\n%s\n' "$package" "$broken" >&2; exit 1; }
+done
+RELEASED_REDLOCK=$old/redlock.bin exec "$GO" test -tags compat -vet=off -count=1 "$@" ./test/compat

@@ -1,0 +1,2 @@
+// Package compat runs the released command beside the present one. hack/test-compat.sh builds it.
+package compat
