@@ -1,5 +1,5 @@
 # Alerts for elections (election.Config.Registerer) and for leases (package redlockprom). Thresholds are those of the default
-# durations: LeaseDuration 15 s, RenewDeadline 10 s, RetryPeriod 2 s, OperationTimeout 500 ms. docs/operations.md says what to do.
+# durations: LeaseDuration 15 s, RenewDeadline 10 s, RetryPeriod 2 s, OperationTimeout 500 ms. docs/monitoring.md says what to do.
 groups:
   - name: leader-election
     rules:
@@ -57,3 +57,11 @@ groups:
         expr: sum(increase(redlock_lease_events_dropped_total[15m])) > 0
         annotations:
           summary: "the metrics of leases are incomplete: an Observer was too slow"
+
+  - name: shards
+    rules:
+      - alert: ShardsUnled
+        expr: min by (name) (redlock_shards_unled) > 0
+        for: 1m
+        annotations:
+          summary: "{{ $labels.name }}: nobody leads some shards"

@@ -147,3 +147,16 @@ tests:
         eval_time: 15m
         exp_alerts:
           - exp_annotations: { summary: "the metrics of leases are incomplete: an Observer was too slow" }
+
+  - name: nobody leads some shards
+    interval: 15s
+    input_series:
+      - series: redlock_shards_unled{name="ns/a",instance="1"}
+        values: 0x20 2x40
+    alert_rule_test:
+      - { alertname: ShardsUnled, eval_time: 4m }
+      - alertname: ShardsUnled
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { name: ns/a }
+            exp_annotations: { summary: "ns/a: nobody leads some shards" }

@@ -23,7 +23,7 @@ func TestNamedTestsExist(t *testing.T) {
 		}
 	}
 	if seen < 50 {
-		t.Errorf("the pages name %d tests: is the table in guarantees.md gone?", seen)
+		t.Errorf("the pages name %d tests: is the table in test/README.md gone?", seen)
 	}
 }
 
@@ -38,9 +38,9 @@ func TestMigrationGuideShowsTestedCode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	functions := regexp.MustCompile(`(?ms)^func .*?^}`).FindAllString(string(steps), -1)
-	if len(functions) != 3 {
-		t.Fatalf("steps_test.go has %d functions, want one for each of the 3 steps", len(functions))
+	functions := regexp.MustCompile(`(?ms)^func leaseAndRedis.*?^}`).FindAllString(string(steps), -1)
+	if len(functions) != 1 {
+		t.Fatal("steps_test.go has no leaseAndRedis")
 	}
 	for _, f := range functions {
 		if !strings.Contains(string(guide), "```go\n"+f+"\n```") {

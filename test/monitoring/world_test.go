@@ -21,6 +21,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/redlock/redlockprom"
+	"github.com/ndyakov/go-redlock/shards"
 )
 
 // world is a Redis and several instances of a program that uses it.
@@ -79,6 +80,12 @@ func newInstance(t *testing.T, addr string) *instance {
 	var running sync.WaitGroup
 	running.Go(func() {
 		if err := i.elector.Run(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+	running.Go(func() {
+		work := func(context.Context, int) error { return nil }
+		if err := shards.Run(ctx, shards.Config{Manager: i.manager, Name: "group", Shards: 2, Registerer: i.registry, Work: work}); err != nil {
 			t.Error(err)
 		}
 	})
