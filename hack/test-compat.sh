@@ -14,7 +14,8 @@ if [ ! -x "$old/redlock.bin" ]; then
 	"$GO" -C "$old" build -o redlock.bin ./cmd/redlock
 fi
 for package in $packages; do
-	broken=$(cd "$package" && "$apidiff" -incompatible "$old/$package/api" .)
+	# A signature with the same text differs only by the version of a dependency, which the user chooses.
+	broken=$(cd "$package" && "$apidiff" -incompatible "$old/$package/api" . | sed '/: changed from \(.*\) to \1$/d')
 	[ -z "$broken" ] || { printf '%s breaks programs:\n%s\n' "$package" "$broken" >&2; exit 1; }
 done
 RELEASED_REDLOCK=$old/redlock.bin exec "$GO" test -tags compat -vet=off -count=1 "$@" ./test/compat

@@ -1,7 +1,6 @@
 package resourcelock_test
 
 import (
-	"context"
 	"slices"
 	"strconv"
 	"strings"
@@ -245,23 +244,22 @@ func TestHealthzAdaptor(t *testing.T) {
 		})
 		health.SetLeaderElection(baz.elector)
 		baz.run(t)
-		ctx, cancel := context.WithCancel(t.Context())
-		var asking sync.WaitGroup
-		asking.Go(func() {
-			for ctx.Err() == nil {
+		watch := func() {
+			for range 60 {
+				time.Sleep(retryPeriod / 20)
+				synctest.Wait() // client-go v0.35 reads its state without a lock here
 				if err := health.Check(nil); err != nil {
 					t.Errorf("unhealthy: %v", err)
 				}
-				time.Sleep(time.Millisecond)
+				baz.elector.IsLeader() // takes the lock, which orders that read before the next write
 			}
-		})
-		time.Sleep(3 * retryPeriod)
+		}
+		watch()
 		s.deleteLease()
+		watch()
 		<-baz.done
 		baz.run(t)
-		time.Sleep(3 * retryPeriod)
-		cancel()
-		asking.Wait()
+		watch()
 	})
 }
 

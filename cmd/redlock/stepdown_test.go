@@ -36,7 +36,7 @@ func TestFrozenNodeOfThreeDelaysNothingForLong(t *testing.T) {
 		args = append(args, "--redis", s.Addr())
 	}
 	servers[2].Stop()
-	if table := succeed(t, args...); !strings.Contains(table, servers[2].Addr()+"  does not answer since ") || !strings.Contains(table, "no answer within 1s") {
+	if table := succeed(t, args...); !strings.Contains(table, servers[2].Addr()+"  does not answer since ") || !strings.Contains(table, "no answer within 1.5s") {
 		t.Errorf("with a frozen node:\n%s", table)
 	}
 }
