@@ -48,7 +48,7 @@ var (
 //   - ErrInconclusive for all others, if too few nodes answered, and for a release if it is unknown whether the lease was lost;
 //   - nothing for a release that a majority confirmed.
 type QuorumError struct {
-	Operation  string        // "acquire", "extend", "release", "read", "announce", "set metadata" or "request release"
+	Operation  string        // "acquire", "extend", "release", "read", "announce", "set metadata", "request release" and so on
 	Succeeded  int           // nodes where it succeeded
 	Required   int           // nodes where it had to succeed
 	NodeErrors map[int]error // errors by index of the node; a node that refused has none
@@ -67,6 +67,13 @@ type QuorumError struct {
 // left. Otherwise too few nodes answered.
 func (e *QuorumError) Contended() bool {
 	return e.Operation == "acquire" && e.refused > e.nodes-e.Required
+}
+
+// Refusal returns the error of a contended TryLock. It is for a wrapper that finds under the lease that another holder has done the
+// work, and whose callers test for contention.
+func (l *Lock) Refusal() error {
+	n := len(l.m.peers)
+	return &QuorumError{Operation: "acquire", Required: l.m.Quorum(), key: l.key, nodes: n, refused: n, cause: ErrNotAcquired}
 }
 
 // Split reports whether a majority of the nodes answered an acquisition, and others had the lease on some of them. Unless one of

@@ -158,39 +158,22 @@ func (m *Manager) LastToken(ctx context.Context, counterKey string) (uint64, err
 	if counterKey == "" {
 		return 0, invalid("counterKey", `""`, "the counter needs a key")
 	}
-	if err := m.checkReady(ctx); err != nil {
-		return 0, failed("read", counterKey, err)
-	}
 	var last uint64
-	ph := m.broadcast(ctx, prepareRead(counterKey))
-	v := &ph.votes
-	err := ph.collect(ctx, m.cfg.OperationTimeout, func(a answer) bool {
-		n, err := parseCounter(a)
+	err := m.readMajority(ctx, counterKey, func(r reading) error {
+		n, err := strconv.ParseUint(r.value, 10, 64)
+		if err != nil {
+			return errNoCounter // the value may be that of a lease, with its token
+		}
 		last = max(last, n)
-		return v.Count(a.node, true, err) != quorum.Undecided
+		return nil
 	})
 	if err != nil {
-		return 0, failed("read", counterKey, err)
-	}
-	if v.Close(ph.unanswered) != quorum.Granted {
-		return 0, v.error("read", counterKey, ErrInconclusive)
+		return 0, err
 	}
 	return last, nil
 }
 
 var errNoCounter = errors.New("the value of the counter is not a whole number: is it the key of a lease?")
-
-func parseCounter(a answer) (uint64, error) {
-	r, err := parseReading(a)
-	if err != nil || r.ttl == 0 {
-		return 0, err
-	}
-	last, err := strconv.ParseUint(r.value, 10, 64)
-	if err != nil {
-		return 0, errNoCounter // the value may be that of a lease, with its token
-	}
-	return last, nil
-}
 
 // readingTally combines the readings of all nodes.
 type readingTally struct {

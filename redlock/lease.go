@@ -2,6 +2,7 @@ package redlock
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
@@ -19,6 +20,8 @@ type lease struct {
 	ttl     time.Duration // of the Lock
 
 	keyArg, channelArg, tokenArg any // the key, the release channel and the token, as arguments of commands
+
+	stores atomic.Uint64 // calls of Lock.Store
 
 	mu               sync.Mutex
 	nodes            []leaseOnNode // by node

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // Unlock releases the lease on every node. It deletes the key only where the token is its own, so it never touches the
@@ -37,6 +38,23 @@ func (l *Lock) Unlock(ctx context.Context) error {
 	if s == held {
 		l.reporter.released(t, was, err)
 	}
+	return err
+}
+
+// UnlockAfter is Unlock, except that others can acquire the lease only d from now: its key is left to expire then. It does not wait.
+func (l *Lock) UnlockAfter(ctx context.Context, d time.Duration) error {
+	if d < time.Millisecond || !l.Held() {
+		return l.Unlock(ctx)
+	}
+	t, s, was := l.endForRelease()
+	if s != held {
+		return failed("release", l.key, s.cause())
+	}
+	err := l.m.ask(context.WithoutCancel(ctx), "release", l.key, ErrLockLost, func(_ *peer, c *transport.Command) {
+		t.lease.prepareRenewal(c, d, wire.Milliseconds(d))
+		c.Again, c.Retryable = nil, true
+	})
+	l.reporter.released(t, was, err)
 	return err
 }
 

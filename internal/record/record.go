@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -16,30 +15,15 @@ import (
 	"k8s.io/apimachinery/pkg/util/uuid"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
+	"github.com/ndyakov/go-redlock/internal/names"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Keys are the Redis keys of one election. They share the hash tag {namespace/name}, and so a slot of a Redis Cluster.
-type Keys struct {
-	Lease   string // {namespace/name}:lease
-	Epoch   string // {namespace/name}:epoch, the counter; never deleted
-	LastRun string // {namespace/name}:last-run, of redlock run --once
-}
+// Keys are the Redis keys of one election.
+type Keys = names.Keys
 
-// NewKeys returns the keys of the election namespace/name. The namespace may be empty.
-func NewKeys(namespace, name string) (Keys, error) {
-	if name == "" {
-		return Keys{}, fmt.Errorf(`Name is "": the lease needs a name`)
-	}
-	if strings.ContainsAny(namespace, "{}/") {
-		return Keys{}, fmt.Errorf("Namespace is %q: it must not contain { } or /", namespace)
-	}
-	if strings.ContainsAny(name, "{}") {
-		return Keys{}, fmt.Errorf("Name is %q: it must not contain { or }", name)
-	}
-	tag := "{" + namespace + "/" + name + "}"
-	return Keys{Lease: tag + ":lease", Epoch: tag + ":epoch", LastRun: tag + ":last-run"}, nil
-}
+// NewKeys returns the keys of the election namespace/name.
+var NewKeys = names.NewKeys
 
 // stored is client-go's LeaderElectionRecord without RenewTime, which is derived from the TTL.
 type stored struct {

@@ -29,6 +29,7 @@ var (
 	Announce = load("340c6f69a1d63f4f2819ef0c02fcdd70379863f9", "announce")
 	Raise    = load("3a5512b2cc2d71a7642dec0e09f2627e74487843", "counter", "raise")
 	Probe    = load("2ef492220a5bfd9a1088594e4c2ebf6e9cdfa093", "counter", "probe")
+	Store    = load("15661add0349b53ffca99ef757829cb24c790bbb", "store")
 	Uptime   = load("099cdf9db0352183fad52572e4628c34eed44970", "uptime")
 )
 

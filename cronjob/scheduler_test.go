@@ -1,0 +1,158 @@
+package cronjob
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ndyakov/go-redlock/internal/backoff"
+	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+const hourly = aligned(time.Hour)
+
+func TestTickRunsOnceWhateverTheClocksAndSendsNothingInBetween(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		w.start(0, w.job(hourly, 0))
+		r := w.start(time.Second, w.job(hourly, 0))
+		w.sleepUntil(10*time.Hour + time.Minute)
+		before := w.servers[0].CommandCount()
+		w.sleepUntil(11*time.Hour - time.Minute)
+		w.wantRuns(time.Hour, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10)
+		if n := w.servers[0].CommandCount() - before; n != 0 {
+			t.Errorf("%d commands between two ticks", n)
+		}
+		if got := r.metric("last_success_timestamp_seconds"); got != float64(w.midnight.Unix()+36000) {
+			t.Errorf("the last success is at %v", got)
+		}
+	})
+}
+
+func TestIntervalKeepsItsPhaseThroughDeployments(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		for range 8 {
+			r := w.start(0, w.job(Every(10*time.Minute), 0))
+			time.Sleep(7 * time.Minute)
+			r.stop()
+		}
+		if w.wantRuns(10*time.Minute, 1, 2, 3, 4, 5); time.Since(w.midnight) != 56*time.Minute {
+			t.Errorf("stops without a run took time: %v", time.Since(w.midnight))
+		}
+	})
+}
+
+func TestTickRunsAfterAStopOrACrashJustBeforeIt(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		slow := Job{Name: "slow", Schedule: Every(time.Hour - 10*time.Second), Run: func(ctx context.Context, _ time.Time, _ uint64) error {
+			if !backoff.Sleep(ctx, 15*time.Second) {
+				t.Error("a stop ends a run within its grace period")
+			}
+			return nil
+		}}
+		first := w.start(0, w.job(hourly, 0), slow)
+		w.sleepUntil(time.Hour - 3*time.Second)
+		first.stop()
+		second := w.start(0, w.job(hourly, 0))
+		if late := second.metric("lateness_seconds"); late != 5 {
+			t.Errorf("the run is %v s late, want 5", late)
+		}
+		w.start(-time.Second, w.job(hourly, 0))
+		w.sleepUntil(2*time.Hour - 3*time.Second)
+		second.crash()
+		time.Sleep(time.Minute)
+		w.wantRuns(time.Hour, 1, 2)
+	})
+}
+
+func TestOnlyTheLatestMissedTickRunsAndOnlyWithinItsDeadline(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(hourly, 0)
+		job.StartingDeadline = 10 * time.Minute
+		r := w.start(0, job)
+		for _, until := range []time.Duration{3*time.Hour + 5*time.Minute, 4*time.Hour + 15*time.Minute} {
+			r.each((*bubble.Link).Cut)
+			if w.sleepUntil(until); r.metric("blocked") != 1 {
+				t.Error("the job is not shown as blocked")
+			}
+			r.each((*bubble.Link).Mend)
+			time.Sleep(time.Minute)
+		}
+		w.sleepUntil(5*time.Hour + time.Minute)
+		if w.wantRuns(time.Hour, 3, 5); r.metric("missed_total") != 3 || !w.hasLogged("Ticks were missed") {
+			t.Errorf("%v missed ticks are counted, or none is logged", r.metric("missed_total"))
+		}
+	})
+}
+
+func TestRunOfADeadProcessIsTakenOverUpToTheLimit(t *testing.T) {
+	for atMostOnce, want := range map[bool][]time.Duration{false: {1, 1, 1, 1, 2}, true: {1, 2}} {
+		t.Run(fmt.Sprint("AtMostOnce=", atMostOnce), func(t *testing.T) {
+			inBothModes(t, func(t *testing.T, w *world) {
+				job := w.job(hourly, 2*time.Minute)
+				job.AtMostOnce = atMostOnce
+				r := w.start(0, job)
+				w.sleepUntil(time.Hour)
+				for range 6 {
+					time.Sleep(time.Minute)
+					r.crash()
+					r = w.start(0, job)
+				}
+				w.sleepUntil(2*time.Hour + 5*time.Minute)
+				if w.wantRuns(time.Hour, want...); !w.hasLogged(errAbandoned.Error()) {
+					t.Error("the tick is dropped in silence")
+				}
+			})
+		})
+	}
+}
+
+func TestRunThatTimesOutFailsAndIsNotRepeatedAfterALossOfData(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(Every(time.Hour), time.Hour)
+		job.Timeout = time.Second
+		r := w.start(0, job)
+		w.sleepUntil(90 * time.Minute)
+		for _, s := range w.servers {
+			s.FlushAll()
+		}
+		w.sleepUntil(150 * time.Minute)
+		if w.wantRuns(time.Hour, 1, 2); r.metric("failed_total") != 2 {
+			t.Errorf("%v failures are counted", r.metric("failed_total"))
+		}
+	})
+}
+
+func TestYearOfMissedSecondsKeepsThePhase(t *testing.T) {
+	j, then := Job{Schedule: Every(time.Second), TimeZone: time.UTC, StartingDeadline: time.Hour}, time.Unix(1e9, 250)
+	want := then.AddDate(1, 0, 0)
+	if p := j.plan(runs.Record{Through: then}, want.Add(time.Second/2)); !p.run.Equal(want) || p.missed > 2*maxCounted {
+		t.Errorf("%v runs after %d steps", p.run, p.missed)
+	}
+}
+
+func TestBadSettingsAreNamed(t *testing.T) {
+	for want, change := range map[string]func(*Config, *Job){
+		"Config.Manager is nil":         func(c *Config, _ *Job) { c.Manager = nil },
+		`Config.Namespace is "a/b"`:     func(c *Config, _ *Job) { c.Namespace = "a/b" },
+		"Config.LeaseDuration is 30ns":  func(c *Config, _ *Job) { c.LeaseDuration = 30 },
+		`Name is ""`:                    func(_ *Config, j *Job) { j.Name = "" },
+		`Name is "a "`:                  func(_ *Config, j *Job) { j.Name = "a " },
+		`Name is "job" for two jobs`:    func(*Config, *Job) {},
+		"Schedule is nil":               func(_ *Config, j *Job) { j.Schedule = nil },
+		"Schedule is cronjob.Every(0)":  func(_ *Config, j *Job) { j.Schedule = Every(0) },
+		"Schedule is cronjob.Every(60)": func(_ *Config, j *Job) { j.Schedule = Every(60) },
+		"StartingDeadline is -1s":       func(_ *Config, j *Job) { j.StartingDeadline = -time.Second },
+		"Timeout is 5ns":                func(_ *Config, j *Job) { j.Timeout = 5 },
+		"BackoffLimit is 2":             func(_ *Config, j *Job) { j.BackoffLimit, j.AtMostOnce = 2, true },
+	} {
+		c, j := Config{Manager: new(redlock.Manager)}, new(world).job(hourly, 0)
+		change(&c, &j)
+		if _, err := New(c, j, j); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %s", err, want)
+		}
+	}
+}

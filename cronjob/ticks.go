@@ -1,0 +1,63 @@
+package cronjob
+
+import (
+	"time"
+
+	"github.com/ndyakov/go-redlock/internal/runs"
+)
+
+// next returns the first tick after t, or the zero Time.
+func (j *Job) next(t time.Time) time.Time {
+	if next := j.Schedule.Next(t.Round(0).In(j.TimeZone)); next.After(t) {
+		return next
+	}
+	return time.Time{}
+}
+
+// plan is what the holder of a job's lease has to do.
+type plan struct {
+	run        time.Time // the tick, or zero
+	abandon    bool      // the run in the record, which has no end
+	missed     int
+	lastMissed time.Time
+}
+
+// maxCounted bounds the missed ticks that are counted one by one.
+const maxCounted = 10_000
+
+// plan decides what follows r.
+func (j *Job) plan(r runs.Record, now time.Time) (p plan) {
+	oldest := now.Add(-j.StartingDeadline)
+	miss := func() { p.missed, p.lastMissed, p.run = p.missed+1, p.run, time.Time{} }
+	for tick := j.next(r.Through); !tick.IsZero() && !tick.After(now); tick = j.next(tick) {
+		if !p.run.IsZero() {
+			miss()
+		}
+		if gap := tick.Sub(p.lastMissed); p.missed == maxCounted && tick.Before(oldest) {
+			tick = tick.Add((oldest.Sub(tick) - 1).Truncate(gap)) // keeps the phase of an interval
+		}
+		p.run = tick
+	}
+	if r.Outcome == runs.Running {
+		outdated := !p.run.IsZero() && r.Tick.Before(oldest)
+		if p.abandon = outdated || r.Attempt > j.BackoffLimit; !p.abandon {
+			return plan{run: r.Tick.In(j.TimeZone)}
+		}
+	}
+	if !p.run.IsZero() && p.run.Before(oldest) {
+		miss()
+	}
+	return p
+}
+
+// isAhead reports whether a knows more than b.
+func isAhead(a, b runs.Record) bool {
+	switch aRuns, bRuns := a.Outcome == runs.Running, b.Outcome == runs.Running; {
+	case !a.Through.Equal(b.Through):
+		return a.Through.After(b.Through)
+	case aRuns != bRuns:
+		return bRuns && a.Tick.Equal(b.Tick)
+	default:
+		return aRuns && a.Attempt > b.Attempt
+	}
+}

@@ -1,0 +1,154 @@
+package cronjob
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alicebob/miniredis/v2"
+	"github.com/go-logr/logr/funcr"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
+	"go.uber.org/goleak"
+
+	"github.com/ndyakov/go-redlock/internal/backoff"
+	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+func TestMain(m *testing.M) {
+	logging.Disable()
+	goleak.VerifyTestMain(m)
+}
+
+// aligned ticks as a cron expression does.
+type aligned time.Duration
+
+func (a aligned) Next(t time.Time) time.Time {
+	return t.Truncate(time.Duration(a)).Add(time.Duration(a))
+}
+
+// world is Redis in virtual time, which begins at midnight.
+type world struct {
+	t        *testing.T
+	servers  []*miniredis.Miniredis
+	midnight time.Time
+
+	mu    sync.Mutex
+	ticks []time.Duration // of the runs, since midnight
+	fence uint64
+	log   strings.Builder
+}
+
+func inBothModes(t *testing.T, test func(*testing.T, *world)) {
+	t.Parallel()
+	for _, nodes := range []int{1, 3} {
+		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := &world{t: t, midnight: time.Now()}
+				for range nodes {
+					server, _ := bubble.Redis(t)
+					w.servers = append(w.servers, server)
+				}
+				test(t, w)
+			})
+		})
+	}
+}
+
+func (w *world) sleepUntil(d time.Duration) { time.Sleep(time.Until(w.midnight.Add(d))) }
+
+// job returns one whose runs are noted, and take d.
+func (w *world) job(s Schedule, d time.Duration) Job {
+	return Job{Name: "job", Schedule: s, Run: func(ctx context.Context, tick time.Time, fence uint64) error {
+		w.mu.Lock()
+		if fence <= w.fence {
+			w.t.Errorf("fencing token %d after %d", fence, w.fence)
+		}
+		w.ticks, w.fence = append(w.ticks, tick.Sub(w.midnight)), fence
+		w.mu.Unlock()
+		backoff.Sleep(ctx, d)
+		return ctx.Err()
+	}}
+}
+
+// wantRuns checks the ticks that have run, in multiples of unit.
+func (w *world) wantRuns(unit time.Duration, want ...time.Duration) {
+	w.t.Helper()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !slices.EqualFunc(w.ticks, want, func(got, n time.Duration) bool { return got == n*unit }) {
+		w.t.Errorf("these ticks ran: %v; want %d times %v\n%s", w.ticks, want, unit, &w.log)
+	}
+}
+
+func (w *world) hasLogged(text string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return strings.Contains(w.log.String(), text)
+}
+
+type replica struct {
+	links    []*bubble.Link
+	registry *prometheus.Registry
+	stop     func()
+}
+
+func (w *world) start(ahead time.Duration, jobs ...Job) *replica {
+	r := &replica{registry: prometheus.NewRegistry()}
+	var nodes []redlock.Node
+	for _, server := range w.servers {
+		link := bubble.NewLink(server)
+		r.links, nodes = append(r.links, link), append(nodes, link.Client(w.t, func(o *redis.Options) { o.DialerRetries = 1 }))
+	}
+	m, _ := redlock.New(nodes...)
+	s, err := New(Config{Manager: m, Registerer: r.registry, Logger: funcr.New(func(_, line string) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.log.WriteString(line + "\n")
+	}, funcr.Options{})}, jobs...)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	s.now = func() time.Time { return time.Now().Add(ahead) }
+	ctx, cancel := context.WithCancel(w.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		defer m.Close()
+		if err := s.Run(ctx); err != nil {
+			w.t.Error(err)
+		}
+	})
+	r.stop = func() { cancel(); running.Wait() }
+	w.t.Cleanup(r.stop)
+	synctest.Wait()
+	return r
+}
+
+func (r *replica) each(do func(*bubble.Link)) {
+	for _, link := range r.links {
+		do(link)
+	}
+}
+
+// crash is what Redis sees of one.
+func (r *replica) crash() {
+	r.each((*bubble.Link).Cut)
+	go r.stop()
+}
+
+func (r *replica) metric(name string) float64 {
+	families, _ := r.registry.Gather()
+	for _, f := range families {
+		if f.GetName() == "redlock_cron_"+name {
+			return f.Metric[0].GetGauge().GetValue() + f.Metric[0].GetCounter().GetValue()
+		}
+	}
+	return -1
+}

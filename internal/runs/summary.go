@@ -1,0 +1,42 @@
+package runs
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// Summary is a Record as the command shows it.
+type Summary struct {
+	Record
+	Result string `json:"result"`
+	Bad    bool   `json:"bad,omitempty"`
+}
+
+// Summarize returns the record at key, or nil if there is none, or if the Redis user may not read it.
+func Summarize(ctx context.Context, m *redlock.Manager, key string, held uint64) (*Summary, error) {
+	r, err := Read(ctx, m, key)
+	if IsForbidden(err) {
+		return nil, nil
+	}
+	if err != nil || r == (Record{}) {
+		return nil, err
+	}
+	text, bad := r.result(held)
+	return &Summary{r, text, bad}, nil
+}
+
+// result describes the last run to people. held is the fencing token of the job's lease, or 0.
+func (r Record) result(held uint64) (text string, bad bool) {
+	switch {
+	case r.Outcome == Running && r.Fence != held:
+		return "interrupted: its process died, stopped or lost the lease", true
+	case r.LastMissed.After(r.Tick):
+		return "missed the tick of " + r.LastMissed.Format("2006-01-02 15:04:05 -07:00"), true
+	case r.Outcome == Failed:
+		return "failed: " + r.Error, true
+	default:
+		return cmp.Or(string(r.Outcome), "waits for its first tick"), false
+	}
+}

@@ -1,0 +1,101 @@
+package redlock
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"strconv"
+	"time"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
+)
+
+// Store writes a value at key if Redis still has the lease, for later holders to Load. The value outlives the lease: for ttl, or
+// with 0 for as long as the key would have. The Lock needs fencing tokens, and on a Cluster key needs its hash tag.
+//
+// It returns nil if a majority of the nodes has the value; ErrLockLost or ErrNotHeld without the lease; and ErrInconclusive if too
+// few answered: then it can be called again.
+func (l *Lock) Store(ctx context.Context, key, value string, ttl time.Duration) error {
+	switch t, s := l.current(); {
+	case l.opts.counterKey == "" || key == l.key || key == l.opts.counterKey:
+		return invalid("key", strconv.Quote(key), "Store needs a Lock with fencing tokens, and another key than its own")
+	case ttl != 0 && ttl < time.Millisecond:
+		return invalid("ttl", ttl, "it must be 0, or at least 1ms")
+	case s != held:
+		return failed("store", key, s.cause())
+	default:
+		revision := t.lease.stores.Add(1)
+		return l.m.ask(ctx, "store", key, ErrLockLost, func(_ *peer, c *transport.Command) {
+			c.CallScript(wire.Store, []wire.Arg{l.keyArg, key}, t.lease.tokenArg, t.fence, revision, value, ttl.Milliseconds())
+			c.Retryable, c.Replicated, c.Urgent = true, true, true
+		})
+	}
+}
+
+// Load returns the latest value that Lock.Store has written at key, or "", and the longest TTL that a node has for it, or 0. If
+// too few nodes answer, the error is ErrInconclusive.
+func (m *Manager) Load(ctx context.Context, key string) (value string, ttl time.Duration, err error) {
+	var latest stored
+	err = m.readMajority(ctx, key, func(r reading) error {
+		s := parseStored(r)
+		if latest.value == "" || s.isAfter(latest) {
+			latest = s
+		}
+		ttl = max(ttl, s.ttl)
+		return nil
+	})
+	return latest.value, ttl, err
+}
+
+// readMajority passes the value of key on each node to take, until a majority has answered.
+func (m *Manager) readMajority(ctx context.Context, key string, take func(reading) error) error {
+	if err := m.checkReady(ctx); err != nil {
+		return failed("read", key, err)
+	}
+	ph := m.broadcast(ctx, prepareRead(key))
+	v := &ph.votes
+	err := ph.collect(ctx, m.cfg.OperationTimeout, func(a answer) bool {
+		r, err := parseReading(a)
+		if err == nil && r.ttl != 0 {
+			err = take(r)
+		}
+		return v.Count(a.node, true, err) != quorum.Undecided
+	})
+	if err != nil {
+		return failed("read", key, err)
+	}
+	if v.Close(ph.unanswered) != quorum.Granted {
+		return v.error("read", key, ErrInconclusive)
+	}
+	return nil
+}
+
+// stored is a value of Lock.Store on one node. One that was written with a plain SET has no fence.
+type stored struct {
+	reading
+	fence, revision uint64
+}
+
+var storedPrefix = regexp.MustCompile(`^(\d+)\.(\d+):`)
+
+func parseStored(r reading) stored {
+	s := stored{reading: r}
+	if r.ttl == MaxTTL {
+		s.ttl = 0
+	}
+	if m := storedPrefix.FindStringSubmatch(r.value); m != nil {
+		s.value = r.value[len(m[0]):]
+		s.fence, _ = strconv.ParseUint(m[1], 10, 64)
+		s.revision, _ = strconv.ParseUint(m[2], 10, 64)
+	}
+	return s
+}
+
+func (s stored) isAfter(other stored) bool {
+	if s.fence == 0 || other.fence == 0 {
+		return s.ttl > other.ttl
+	}
+	return cmp.Or(cmp.Compare(s.fence, other.fence), cmp.Compare(s.revision, other.revision)) > 0
+}
