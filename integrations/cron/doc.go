@@ -8,8 +8,7 @@
 //	}))
 //	c.Start()
 //
-// Use schedules that follow the clock, such as "@hourly" or "*/5 * * * *". "@every 5m" counts from the start of each process, so that
-// every process runs the job once per interval.
+// A process skips its tick if another has begun a run since its previous one. So clocks and start times may differ.
 //
 // Each run may be on another process. If one leader should run all jobs, this package is not needed: start the Cron while the process
 // leads.
@@ -29,7 +28,6 @@
 // write after another one has begun the next run. A database can refuse such a write: it stores the highest fencing token, and
 // accepts no lower one.
 //
-// A job does not run exactly once per tick. A tick is missed if Redis cannot be reached, and a run that fails is not repeated. A tick
-// can run twice if Config.MinHold is too short. A job that must run exactly once per tick
-// must store the tick in the same transaction as its other writes.
+// A tick is missed if no scheduler runs at that moment, or if Redis stays away. A run whose process dies is not taken over. Package
+// github.com/ndyakov/go-redlock/cronjob does both.
 package redlockcron

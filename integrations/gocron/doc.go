@@ -21,10 +21,8 @@
 //
 //	func report(ctx context.Context, fence uint64) error
 //
-// With a Locker, use schedules that follow the clock, such as gocron.CronJob. A gocron.DurationJob counts from the start of each
-// process, so that every process runs it once per interval.
-//
-// Prefer the Elector for short intervals, and for jobs that depend on each other: it does not depend on when the schedulers tick.
+// With a Locker, a scheduler skips its tick if another has begun a run since its previous one. So clocks and start times may differ.
+// Prefer the Elector only for jobs that depend on each other.
 //
 // # What is not guaranteed
 //
@@ -32,7 +30,7 @@
 // write after another scheduler has taken over. A database can refuse such a write: it stores the highest fencing token, and
 // accepts no lower one.
 //
-// Neither runs a job exactly once per tick. A tick is missed if no scheduler leads at that moment, or if Redis cannot be reached;
-// and a run that fails is not repeated. A tick can run twice if LockerConfig.MinHold is too short, or at a handover of the Elector. A
-// job that must run exactly once per tick must store the tick in the same transaction as its other writes.
+// With an Elector, a tick during a handover may be missed, or run twice.
+// A tick is missed if no scheduler runs at that moment, or if Redis stays away. A run whose process dies is not taken over. Package
+// github.com/ndyakov/go-redlock/cronjob does both.
 package redlockgocron

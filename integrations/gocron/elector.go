@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"k8s.io/client-go/tools/leaderelection"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/leadership"
 )
 
 // ErrNotLeader says that this scheduler does not lead.
@@ -19,6 +21,10 @@ var ErrNotLeader = errors.New("this scheduler does not lead")
 type Elector struct {
 	*election.Elector
 
+	decided  chan struct{} // closed when the first leader is known, or too late
+	decide   func()
+	patience time.Duration
+
 	mu   sync.Mutex
 	term context.Context // nil while this scheduler does not lead
 	runs sync.WaitGroup  // of tasks, in the term
@@ -27,8 +33,14 @@ type Elector struct {
 // NewElector returns a candidate that takes part in the election while Run runs. It sets the Callbacks of cfg, ReleaseOnCancel and
 // QuorumFencing. The other fields, their defaults and the errors are those of election.New.
 func NewElector(cfg election.Config) (*Elector, error) {
-	e := new(Elector)
-	cfg.Callbacks = leaderelection.LeaderCallbacks{OnStartedLeading: e.lead, OnStoppedLeading: func() {}}
+	leadership.DefaultDurations(&cfg.LeaseDuration, &cfg.RenewDeadline, &cfg.RetryPeriod)
+	e := &Elector{decided: make(chan struct{}), patience: 2 * cfg.LeaseDuration}
+	e.decide = sync.OnceFunc(func() { close(e.decided) })
+	cfg.Callbacks = leaderelection.LeaderCallbacks{OnStartedLeading: e.lead, OnStoppedLeading: func() {}, OnNewLeader: func(string) {
+		if !e.Elector.IsLeader() {
+			e.decide()
+		}
+	}}
 	cfg.ReleaseOnCancel = true
 	cfg.QuorumFencing = true
 	var err error
@@ -41,6 +53,7 @@ func (e *Elector) lead(term context.Context) {
 	e.mu.Lock()
 	e.term = term
 	e.mu.Unlock()
+	e.decide()
 	<-term.Done()
 	e.mu.Lock()
 	e.term = nil
@@ -48,8 +61,15 @@ func (e *Elector) lead(term context.Context) {
 	e.runs.Wait()
 }
 
-// IsLeader returns nil if this scheduler leads, and ErrNotLeader otherwise. gocron calls it before each run.
-func (e *Elector) IsLeader(context.Context) error {
+// IsLeader returns nil if this scheduler leads, and ErrNotLeader otherwise. gocron calls it before each run. After the start it
+// first waits until a leader is known, for two LeaseDurations at most.
+func (e *Elector) IsLeader(ctx context.Context) error {
+	select {
+	case <-e.decided:
+	case <-ctx.Done():
+	case <-time.After(e.patience):
+		e.decide()
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.term == nil || !e.Elector.IsLeader() {

@@ -2,15 +2,14 @@ package redlockgocron
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/go-co-op/gocron/v2"
-	"github.com/go-logr/logr"
 
+	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -27,10 +26,8 @@ type LockerConfig struct {
 	// lease is renewed every third of Expiry. Default: 30s.
 	Expiry time.Duration
 
-	// MinHold is the minimum time for which a run holds its lease. Schedulers do not tick at exactly the same moment, so without it a
-	// short job could run once in each of them. It must exceed the difference between their clocks plus the time that an acquisition
-	// takes, FenceFloor included. It must be shorter than the interval of each job. The shutdown of a scheduler waits for it. Default:
-	// 500ms.
+	// MinHold is the least time from one run of a job to the next. Redis keeps the lease for that long, and no process waits for it.
+	// It must be shorter than the interval of each job. Default: 500ms.
 	MinHold time.Duration
 
 	// FenceFloor returns the highest fencing token with which the job has written. The next token exceeds it, even if Redis has lost
@@ -38,78 +35,40 @@ type LockerConfig struct {
 	FenceFloor func(ctx context.Context, job string) (uint64, error)
 }
 
-// minExpiry is the shortest TTL that leaves time to renew a lease.
-const minExpiry = 10 * time.Millisecond
-
 // Locker lets one of several schedulers run a job at a time, with a lease for each run. It is a gocron.Locker, for
 // gocron.WithDistributedLocker and gocron.WithDistributedJobLocker. It is safe for concurrent use, even by several schedulers.
 type Locker struct {
-	cfg LockerConfig
+	gate *runs.Gate
 
-	mu        sync.Mutex
-	held      map[string]*redlock.Lock    // by job
-	witnesses map[string]*redlock.Witness // by job
+	mu   sync.Mutex
+	held map[string]*run // by job
 }
 
 // NewLocker returns a Locker. An error names the field of cfg.
 func NewLocker(cfg LockerConfig) (*Locker, error) {
-	if cfg.Manager == nil {
-		return nil, errors.New("redlockgocron: LockerConfig.Manager is nil")
+	gate, err := runs.NewGate(runs.Settings{Manager: cfg.Manager, Namespace: cfg.Namespace, Expiry: cfg.Expiry, FenceFloor: cfg.FenceFloor}, cfg.MinHold)
+	if err != nil {
+		return nil, fmt.Errorf("redlockgocron: LockerConfig.%w", err)
 	}
-	if cfg.Expiry != 0 && cfg.Expiry < minExpiry {
-		return nil, fmt.Errorf("redlockgocron: LockerConfig.Expiry is %v: it must be at least %v", cfg.Expiry, minExpiry)
-	}
-	if cfg.MinHold < 0 {
-		return nil, fmt.Errorf("redlockgocron: LockerConfig.MinHold is %v: it must be positive", cfg.MinHold)
-	}
-	if cfg.Expiry == 0 {
-		cfg.Expiry = 30 * time.Second
-	}
-	if cfg.MinHold == 0 {
-		cfg.MinHold = 500 * time.Millisecond
-	}
-	return &Locker{cfg: cfg, held: make(map[string]*redlock.Lock), witnesses: make(map[string]*redlock.Witness)}, nil
+	return &Locker{gate: gate, held: make(map[string]*run)}, nil
 }
 
 // Lock acquires the lease of the job. gocron calls it before each run, and skips the run after an error: redlock.ErrNotAcquired if
-// another scheduler runs the job, or if Redis cannot be reached. Contended of the *redlock.QuorumError distinguishes the two.
+// the tick is another scheduler's, or if Redis cannot be used. Contended of the *redlock.QuorumError distinguishes the two. The
+// second is retried for half of the interval, and a minute at most, and then logged with slog.
 // If Redis may have lost the lease, as after a restart, Lock waits for up to Expiry: see redlock.WithLockDelay.
 func (l *Locker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
-	lock := l.cfg.Manager.NewLock(l.key(job, "lease"), l.options(job)...)
-	if err := lock.TryLockAfterDelay(ctx); err != nil {
+	turn, err := l.gate.Enter(ctx, job)
+	if err != nil {
+		if ctx.Err() == nil && !runs.IsContended(err) {
+			slog.ErrorContext(ctx, "Job does not run", "job", job, "error", err)
+		}
 		return nil, err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.held[job] = lock
-	return &run{l, job, lock, time.Now()}, nil
-}
-
-func (l *Locker) key(job, what string) string {
-	return fmt.Sprintf("{%s/%s}:%s", l.cfg.Namespace, job, what)
-}
-
-func (l *Locker) witness(job string) *redlock.Witness {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.witnesses[job] == nil {
-		l.witnesses[job] = l.cfg.Manager.NewWitness(l.key(job, "lease"), l.key(job, "fence"), logr.Logger{})
-	}
-	return l.witnesses[job]
-}
-
-func (l *Locker) options(job string) []redlock.LockOption {
-	options := []redlock.LockOption{
-		redlock.WithExpiry(l.cfg.Expiry),
-		redlock.WithAutoRenew(l.cfg.Expiry / 3),
-		redlock.WithAttempts(1), // a second attempt could run the job after another scheduler has
-		redlock.WithQuorumFencing(l.key(job, "fence")),
-		redlock.WithLockDelay(l.witness(job)),
-	}
-	if l.cfg.FenceFloor != nil {
-		options = append(options, redlock.WithFenceFloor(func(ctx context.Context) (uint64, error) { return l.cfg.FenceFloor(ctx, job) }))
-	}
-	return options
+	l.held[job] = &run{turn, l, job, runs.ErrUnknown}
+	return l.held[job], nil
 }
 
 // Task returns a function for gocron.NewTask that runs fn. job is the name of the job, as set with gocron.WithName. The context of fn ends
@@ -119,48 +78,46 @@ func (l *Locker) options(job string) []redlock.LockOption {
 // Without a lease fn is not called, because the job has another name, or its scheduler another Locker. That is logged with slog, as gocron
 // does not log errors of jobs.
 //
-// Jobs without Task have a lease too, but do not learn of its loss.
+// Jobs without Task have a lease too, but do not learn of its loss, and their result is not recorded.
 func (l *Locker) Task(job string, fn func(ctx context.Context, fence uint64) error) func(context.Context) error {
+	if l.gate != nil {
+		l.gate.Add(job)
+	}
 	return func(ctx context.Context) error {
 		l.mu.Lock()
-		lock := l.held[job]
+		r := l.held[job]
 		l.mu.Unlock()
-		if lock == nil {
+		if r == nil {
 			err := fmt.Errorf("redlockgocron: there is no lease for job %q: name it with gocron.WithName, and give its scheduler this Locker", job)
 			slog.ErrorContext(ctx, "Job does not run", "job", job, "error", err)
 			return err
 		}
-		ctx, cancel := lock.Context(ctx)
+		ctx, cancel := r.turn.Lock.Context(ctx)
 		defer cancel()
-		return fn(ctx, lock.FencingToken())
+		result := fn(ctx, r.turn.Lock.FencingToken())
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		r.result = result
+		return result
 	}
 }
 
 // run is the lease of one run of a job.
 type run struct {
-	locker   *Locker
-	job      string
-	lock     *redlock.Lock
-	acquired time.Time
+	turn   *runs.Turn
+	locker *Locker
+	job    string
+	result error // guarded by Locker.mu
 }
 
-// Unlock waits for the end of MinHold and releases the lease. gocron calls it after the run. In a shutdown ctx has already ended, but
-// Unlock still waits, because other schedulers may tick later.
+// Unlock records the result and releases the lease. gocron calls it after the run.
 func (r *run) Unlock(ctx context.Context) error {
-	rest := time.NewTimer(time.Until(r.acquired.Add(r.locker.cfg.MinHold)))
-	defer rest.Stop()
-	select {
-	case <-rest.C:
-	case <-r.lock.Lost():
-	}
-	r.locker.forget(r.job, r.lock)
-	return r.lock.Unlock(ctx)
-}
-
-func (l *Locker) forget(job string, lock *redlock.Lock) {
+	l := r.locker
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.held[job] == lock { // the next run may have begun if this lease was lost
-		delete(l.held, job)
+	if l.held[r.job] == r { // the next run may have begun if this lease was lost
+		delete(l.held, r.job)
 	}
+	result := r.result
+	l.mu.Unlock()
+	return r.turn.Finish(ctx, result)
 }

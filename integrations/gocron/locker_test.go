@@ -12,11 +12,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/alicebob/miniredis/v2"
 	"github.com/go-co-op/gocron/v2"
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -94,7 +94,7 @@ func TestLockerRenewsAndReportsTheLoss(t *testing.T) {
 // A scheduler that is stopped right after a run keeps the others from running the job again. In real time: gocron does not sleep while
 // it waits for jobs in a shutdown, so that virtual time would stand still.
 func TestLockerKeepsTheLeaseForMinHoldInAShutdown(t *testing.T) {
-	addr := miniredis.RunT(t).Addr()
+	addr := redistest.Start(t).Addr()
 	client := func() *redis.Client {
 		c := redis.NewClient(&redis.Options{Addr: addr})
 		t.Cleanup(func() { _ = c.Close() })
