@@ -52,7 +52,7 @@ func (e *Elector) campaign(ctx context.Context, w *redlock.Watch) (*term, error)
 			backoff.Sleep(ctx, collisions.Next(time.Since(begin), e.cfg.RetryPeriod))
 			released = false
 			continue
-		case tries && e.failure != nil: // not w.Wait: the release of this very attempt may wake it
+		case tries && e.Err() != nil: // not w.Wait: the release of this very attempt may wake it
 			e.noteResult(ctx, err)
 			backoff.Sleep(ctx, jittered(e.cfg.RetryPeriod))
 			released = false
@@ -198,17 +198,17 @@ func (e *Elector) noteResult(ctx context.Context, err error) {
 		return
 	}
 	delayed := redlock.DelayOf(err) > 0
-	switch wasDelayed := e.delayed.Swap(delayed); {
+	switch wasDelayed := e.Delayed(); {
 	case delayed && !wasDelayed:
 		e.logger.Info("Waiting until the last leader must have stopped", "reason", err.Error())
-	case err == nil && e.failure != nil:
+	case err == nil && e.Err() != nil:
 		e.logger.Info("Election continues")
-	case err != nil && !delayed && (e.failure == nil || wasDelayed):
+	case err != nil && !delayed && (e.Err() == nil || wasDelayed):
 		e.logger.Error(err, "Election is interrupted; retrying every RetryPeriod")
 	case err != nil:
 		e.logger.V(1).Info("Election is still interrupted", "reason", err.Error())
 	}
-	e.failure = err
+	e.failure.Store(&err)
 }
 
 // unlessEnded returns err, or nil if ctx has ended: that is not a failure.

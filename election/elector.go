@@ -45,9 +45,8 @@ type Elector struct {
 	metrics   *leadermetrics.Metrics // nil without Config.Registerer
 
 	running atomic.Bool
-	delayed atomic.Bool
-	term    atomic.Pointer[term] // the latest of this candidate, which may have ended
-	failure error                // of the last attempt; used by Run only
+	term    atomic.Pointer[term]  // the latest of this candidate, which may have ended
+	failure atomic.Pointer[error] // of the last attempt
 
 	mu       sync.Mutex
 	observed observation
@@ -116,7 +115,7 @@ func (e *Elector) run(ctx context.Context, loop func(*redlock.Watch) error) erro
 		return fmt.Errorf("election %s: it is already running", e.lease)
 	}
 	defer e.running.Store(false)
-	defer e.delayed.Store(false)
+	e.failure.Store(nil)
 	if err := e.metrics.Register(e.cfg.Registerer); err != nil {
 		return fmt.Errorf("election %s: Config.Registerer refuses the metrics: %w", e.lease, err)
 	}
@@ -164,7 +163,15 @@ func (e *Elector) ValidUntil() time.Time {
 
 // Delayed reports whether this candidate waits because Redis may have lost a lease whose leader still works: see
 // redlock.WithLockDelay.
-func (e *Elector) Delayed() bool { return e.delayed.Load() }
+func (e *Elector) Delayed() bool { return e.running.Load() && redlock.DelayOf(e.Err()) > 0 }
+
+// Err returns why the last attempt of this candidate to read or acquire the lease has failed, or nil.
+func (e *Elector) Err() error {
+	if err := e.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
 
 // currentTerm returns the term in which this candidate leads, or nil.
 func (e *Elector) currentTerm() *term {

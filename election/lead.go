@@ -56,7 +56,7 @@ func Lead(ctx context.Context, cfg Config, fn func(ctx context.Context) error) e
 	case err != nil:
 		return err
 	default:
-		return e.interrupted(ctx, e.failure)
+		return e.interrupted(ctx, e.Err())
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -24,6 +25,7 @@ type electionStatus struct {
 	RenewalsMissed int           `json:"renewalsMissed"`         // estimated: see renewalsMissed
 	Advertised     string        `json:"advertised,omitempty"`   // by the leader
 	Nodes          []leaseOnNode `json:"nodes,omitempty"`        // if there are several
+	LastRun        *runs.Summary `json:"lastRun,omitempty"`      // of a job
 }
 
 // leaseOnNode is the state of the lease on one node.
@@ -124,6 +126,9 @@ func (r *reader) read(ctx context.Context, namespace, name string) (electionStat
 	}
 	if held && s.Identity == record.UnknownHolder {
 		err = errNoElection(keys.Lease, "held by a lock")
+	}
+	if err == nil {
+		s.LastRun, err = runs.Summarize(ctx, r.Manager, keys.LastRun, h.FencingToken)
 	}
 	s.Nodes = r.readNodes(ctx, keys.Lease, s)
 	return s, err

@@ -28,8 +28,8 @@ Exit codes:
   1         any other failure; doctor: it found a problem
   64        wrong flags, arguments or settings
   65        the key does not belong to an election
-  69        too few Redis nodes answer, or --no-wait was given and they refuse the lease
-  75        another machine leads, and --no-wait was given
+  69        too few Redis nodes answer, or they keep refusing the lease of run --once
+  75        another machine leads, and --no-wait was given or --wait has passed
   79        run --once: the lease was lost while the command ran
   126, 127  run: the command cannot be started, or does not exist
   128+n     signal n ended redlock or its command

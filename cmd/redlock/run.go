@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
 const runHelp = `Run a command while this machine leads the election NAME.
@@ -36,9 +38,11 @@ different NAME for each job.
 
 In a terminal, Ctrl-C reaches the command directly. To end redlock from elsewhere, send SIGTERM.`
 
+const defaultWithin = 30 * time.Second
+
 type runOptions struct {
 	once, noWait  bool
-	within        time.Duration
+	within, wait  time.Duration
 	identity      string
 	leaseDuration time.Duration
 	grace         time.Duration
@@ -85,7 +89,8 @@ func newRunCommand(g *globals) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.BoolVar(&o.once, "once", false, "run the command once, then exit with its code")
-	f.DurationVar(&o.within, "within", 30*time.Second, "with --once: skip the command if a run began after redlock was started here, or less than this time before; 0: never skip")
+	f.DurationVar(&o.within, "within", defaultWithin, "with --once: skip the command if a run began after redlock was started here, or less than this time before; 0: never skip")
+	f.DurationVar(&o.wait, "wait", 0, "with --once: how long to wait for another machine, and for Redis (default: for ever, and four lease durations for Redis)")
 	f.BoolVar(&o.noWait, "no-wait", false, "run the command once, or exit with 75 if another machine leads")
 	f.StringVar(&o.identity, "identity", "", "name of this machine in the election (default: its host name and random letters)")
 	f.DurationVar(&o.leaseDuration, "lease-duration", 15*time.Second, "time until another machine takes over from one that has died")
@@ -99,8 +104,10 @@ func (o *runOptions) validate() error {
 		return fmt.Errorf("--lease-duration is %v: it must be at least 1s, so that a busy machine can end the command in time", o.leaseDuration)
 	case o.within < 0:
 		return fmt.Errorf("--within is %v: it must not be negative", o.within)
-	case o.within > lastRunTTL:
-		return fmt.Errorf("--within is %v: it must be at most %v, because Redis keeps the last run for that time", o.within, lastRunTTL)
+	case o.within > runs.Keep:
+		return fmt.Errorf("--within is %v: it must be at most %v, because Redis keeps the last run for that time", o.within, runs.Keep)
+	case o.wait < 0 || o.wait > 0 && (!o.once || o.noWait):
+		return fmt.Errorf("--wait is %v: it must be positive, with --once and without --no-wait", o.wait)
 	case o.grace < 0:
 		return fmt.Errorf("--grace is %v: it must not be negative", o.grace)
 	}

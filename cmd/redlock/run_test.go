@@ -134,7 +134,7 @@ func TestRunWorksOnEveryKindOfRedis(t *testing.T) {
 			if code := c.code(); code != 0 || c.stdout.String() != "epoch 1\n" {
 				t.Errorf("exit code %d, stdout %q, stderr %q", code, c.stdout.String(), c.stderr.String())
 			}
-			if list := succeed(t, "status", "--redis", redis); !strings.Contains(list, "job   -       1\n") {
+			if list := succeed(t, "status", "--redis", redis); !strings.Contains(list, "succeeded\n") {
 				t.Errorf("afterwards the list is\n%s", list)
 			}
 			code, report, _ := runLine(t, "doctor", "job", "--redis", redis, "--timeout", "1m", "--samples", "3")
@@ -176,7 +176,7 @@ func TestExitCodesOfRun(t *testing.T) {
 		{"run NAME --once -- /", 126, "is a directory"},
 		{"run NAME --once -- nonexistent-command", 127, "nonexistent-command"},
 		{"run " + led + " --no-wait -- true", exitNotAcquired, "somebody leads " + led},
-		{"run NAME --redis " + gone.Addr() + " -- true", exitUnreachable, gone.Addr()},
+		{"run NAME --redis " + gone.Addr() + " --once --wait 10ms -- true", exitUnreachable, gone.Addr()},
 		{"run NAME true", exitUsage, "redlock run NAME -- COMMAND"},
 		{"run NAME --", exitUsage, "redlock run NAME -- COMMAND"},
 		{"run NAME --lease-duration 1ms -- true", exitUsage, "--lease-duration is 1ms"},

@@ -3,29 +3,28 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
 	"os/signal"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/tools/leaderelection"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/watchdog"
 	"github.com/ndyakov/go-redlock/election"
-	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/internal/names"
 	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
 // runWatchdog runs the watchdog if this process was started as one, and reports whether it was.
@@ -46,8 +45,9 @@ type runner struct {
 	args  []string
 
 	lastRunKey string
+	lastRun    runs.Record // with --once
 	elector    *election.Elector
-	claimed    atomic.Bool // with --no-wait: by lead or by giveUp, which decides the result
+	claimed    atomic.Bool // with --once: by lead or by giveUp, which decides the result
 	started    boottime.Instant
 
 	end     context.CancelFunc // of the candidate
@@ -67,15 +67,14 @@ func run(ctx context.Context, g *globals, o runOptions, name string, args []stri
 	if r.lease = name; g.namespace != "" {
 		r.lease = g.namespace + "/" + name
 	}
-	if r.identity == "" {
-		if r.identity, err = defaultIdentity(); err != nil {
-			return err
-		}
-	}
-	if r.redis, err = g.open(ctx); err != nil {
-		return err
+	r.identity = cmp.Or(r.identity, names.NewIdentity())
+	if r.redis, err = g.redis.OpenWithoutPing(g.log); err != nil {
+		return usageError(err)
 	}
 	defer r.redis.Close()
+	if err := r.awaitRedis(ctx); err != nil {
+		return err
+	}
 	config := election.Config{
 		Manager: r.redis.Manager, Namespace: g.namespace, Name: name, Identity: r.identity,
 		LeaseDuration:   r.leaseDuration,
@@ -89,11 +88,7 @@ func run(ctx context.Context, g *globals, o runOptions, name string, args []stri
 			OnStoppedLeading: func() {},
 		},
 	}
-	if r.noWait {
-		config.Callbacks.OnNewLeader = func(identity string) {
-			r.giveUp(fmt.Errorf("%s leads %s, and --no-wait was given", identity, r.lease), exitNotAcquired)
-		}
-	}
+	config.OnLeader = r.onLeader
 	if r.elector, err = election.New(config); err != nil {
 		return usageError(err)
 	}
@@ -104,18 +99,10 @@ func run(ctx context.Context, g *globals, o runOptions, name string, args []stri
 		return err
 	}
 	r.redis.NoteSilentNodes()
-	if r.noWait {
-		patience := max(2*config.RetryPeriod, 4*r.redis.Timeout)
-		defer time.AfterFunc(patience, func() {
-			for delayed := r.elector.Delayed(); delayed && candidacy.Err() == nil; { // otherwise no machine would run the job after a restart of Redis
-				delayed = r.elector.Delayed() // before the sleep, so that the attempt after the delay has its time
-				backoff.Sleep(candidacy, patience)
-			}
-			if candidacy.Err() != nil {
-				return
-			}
-			r.giveUp(fmt.Errorf("%s has no leader, but Redis has not granted the lease within %v, and --no-wait was given", r.lease, patience), exitUnreachable)
-		}).Stop()
+	if r.once {
+		var watching sync.WaitGroup
+		defer func() { end(); watching.Wait() }()
+		watching.Go(func() { r.limitWait(candidacy) })
 	}
 	if err := r.elector.Run(candidacy); err != nil {
 		return err
@@ -134,40 +121,16 @@ func catchHangUps() (release func()) {
 	return func() { signal.Stop(hangUps) }
 }
 
-// defaultIdentity is unique to this process, as client-go recommends it.
-func defaultIdentity() (string, error) {
-	host, err := os.Hostname()
-	return host + "_" + strings.ToLower(rand.Text()[:8]), err
-}
-
 // finish ends the candidate. run returns the first result.
 func (r *runner) finish(result error) {
 	r.decided.Do(func() { r.result = result })
 	r.end()
 }
 
-// giveUp ends the candidate with --no-wait, unless it leads or has led.
-func (r *runner) giveUp(err error, code int) {
-	if !r.elector.IsLeader() && r.claimed.CompareAndSwap(false, true) {
-		r.finish(exitError{err, code})
-	}
-}
-
 // lead runs the command in a term, unless ctx has ended. It returns when the command and all processes that it started have ended.
 func (r *runner) lead(ctx, term context.Context) {
-	if r.noWait && !r.claimed.CompareAndSwap(false, true) {
+	if r.once && (!r.claimed.CompareAndSwap(false, true) || !r.beginRun(term)) {
 		return
-	}
-	if r.once && r.within > 0 {
-		switch last, err := readLastRun(term, r.redis, r.lastRunKey); {
-		case err != nil:
-			r.finish(err)
-			return
-		case last != nil && last.ago < r.started.Elapsed()+r.within:
-			r.noteSkipped(last)
-			r.finish(nil)
-			return
-		}
 	}
 	if ctx.Err() != nil { // a signal has arrived since the lease was acquired
 		return
@@ -191,8 +154,8 @@ func (r *runner) lead(ctx, term context.Context) {
 	interrupted := r.supervise(ctx, term, command, signals)
 	result := command.Result()
 	lost := result.Lost || errors.Is(context.Cause(term), election.ErrLost)
-	if r.once && r.within > 0 && !lost && isComplete(result, term.Err() != nil) {
-		r.storeRun(began)
+	if r.once && !lost {
+		r.finishRun(term, began, result)
 	}
 	switch {
 	case result.Error != "" && !lost:
@@ -204,28 +167,6 @@ func (r *runner) lead(ctx, term context.Context) {
 	default:
 		r.g.log.Info("Command ended: waiting for the next turn", "lease", r.lease, "epoch", epoch, "exitCode", result.Code, "lost", lost)
 		_ = r.elector.StepDown(term) // others may lead; it fails only if the lease is lost
-	}
-}
-
-// isComplete reports whether other machines can skip the command after this result. A command that was told to end may be incomplete.
-func isComplete(result watchdog.Result, toldToEnd bool) bool {
-	completed := result.Signal == 0 && result.Error == "" && result.Code != exitNotAcquired // EX_TEMPFAIL: another machine should try
-	return completed && (result.Code == 0 || !toldToEnd)
-}
-
-// storeRun stores the run that began at a time. It tries until the lease may end, because another machine runs the command otherwise.
-func (r *runner) storeRun(began boottime.Instant) {
-	ctx, cancel := context.WithTimeout(context.Background(), r.validUntil().Until())
-	defer cancel()
-	var err error
-	try := func(ctx context.Context) (stored bool, _ error) {
-		if err = writeLastRun(ctx, r.redis, r.lastRunKey, r.identity, began.Elapsed()); err != nil {
-			signal.Reset(os.Interrupt, syscall.SIGTERM) // which end redlock from now on, because the command has ended
-		}
-		return err == nil, nil
-	}
-	if wait.PollUntilContextCancel(ctx, r.leaseDuration/60, true, try) != nil {
-		r.g.log.Error(err, "The run could not be stored: another machine may run the command again", "lease", r.lease)
 	}
 }
 
@@ -323,12 +264,4 @@ func isFromTerminal(sig syscall.Signal) bool {
 	defer unix.Close(tty)
 	foreground, err := unix.IoctlGetInt(tty, unix.TIOCGPGRP)
 	return err == nil && foreground == syscall.Getpgrp()
-}
-
-// noteSkipped logs that the command is skipped. It also prints that at a terminal, but not under cron, which would send it by mail.
-func (r *runner) noteSkipped(last *lastRun) {
-	r.g.log.Info("Nothing to do: the command has already run", "lease", r.lease, "by", last.by, "ago", last.ago.String())
-	if info, err := os.Stderr.Stat(); err == nil && info.Mode()&os.ModeCharDevice != 0 {
-		fmt.Fprint(os.Stderr, line(fmt.Sprintf("redlock: nothing to do: %s has run %s %v ago, see --within", last.by, r.lease, last.ago.Round(time.Second))))
-	}
 }

@@ -24,7 +24,7 @@ const (
 	maxScanTime  = 10 * time.Second
 )
 
-const statusHelp = `Show who leads an election, or every election of the namespace.
+const statusHelp = `Show who leads an election, or every election of the namespace, and the last run of each job.
 
   EPOCH   of the latest term, even if nobody leads
   SINCE   when the leader's term began
@@ -67,7 +67,7 @@ func newStatusCommand(g *globals) *cobra.Command {
 					fmt.Fprintf(cmd.ErrOrStderr(), "redlock: there may be more elections than these %d: name the one that you want to see\n", len(list))
 				}
 				return o.write(cmd.OutOrStdout(), list, func(w io.Writer, wide bool) {
-					writeElections(w, wide, list...)
+					writeStatus(w, wide, list...)
 					r.writeSilentNodes(w)
 				})
 			}
@@ -76,7 +76,7 @@ func newStatusCommand(g *globals) *cobra.Command {
 				return err
 			}
 			return o.write(cmd.OutOrStdout(), s, func(w io.Writer, wide bool) {
-				writeElections(w, wide, s)
+				writeStatus(w, wide, s)
 				writeNodes(w, s.Nodes)
 			})
 		},
@@ -130,6 +130,30 @@ func (r *reader) list(ctx context.Context, namespace string, scanTime time.Durat
 	group.Wait()
 	slices.SortFunc(list, func(a, b electionStatus) int { return strings.Compare(a.Name, b.Name) })
 	return list, complete, first
+}
+
+// writeStatus writes a table of the elections, and one of the jobs. A job that runs is in both.
+func writeStatus(w io.Writer, wide bool, list ...electionStatus) {
+	elections := slices.DeleteFunc(slices.Clone(list), func(s electionStatus) bool { return s.LastRun != nil && s.Identity == "" })
+	header := "JOB\tLAST RUN\tON\tTOOK\tRESULT\n"
+	if len(elections) > 0 || len(list) == 0 {
+		writeElections(w, wide, elections...)
+		header = "\n" + header
+	}
+	for _, s := range list {
+		r, when, took := s.LastRun, "-", "-"
+		if r == nil {
+			continue
+		}
+		if !r.Start.IsZero() {
+			when = fmt.Sprintf("%s (%s ago)", r.Start.Local().Format(time.DateTime), duration.HumanDuration(max(0, time.Since(r.Start))))
+		}
+		if !r.End.IsZero() {
+			took = seconds(r.End.Sub(r.Start)).String()
+		}
+		fmt.Fprint(w, header+line(s.Name, when, cmp.Or(r.Identity, "-"), took, r.Result))
+		header = ""
+	}
 }
 
 func writeElections(w io.Writer, wide bool, list ...electionStatus) {

@@ -42,7 +42,7 @@ func (f *Flags) Open(ctx context.Context, log logr.Logger) (*Connection, error) 
 	if err != nil {
 		return nil, err
 	}
-	if _, err := OnMajority(ctx, c, ping); err != nil {
+	if err := c.Ping(ctx); err != nil {
 		c.Close()
 		return nil, err
 	}

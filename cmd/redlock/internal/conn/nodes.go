@@ -38,7 +38,7 @@ const (
 func (c *Connection) NodeStates(ctx context.Context) []NodeState {
 	states := make([]NodeState, len(c.Nodes))
 	c.forEachNode(ctx, func(ctx context.Context, i int, n Node) {
-		_, err := ping(ctx, n)
+		err := n.Client.Ping(ctx).Err()
 		if errors.Is(err, context.DeadlineExceeded) {
 			err = fmt.Errorf("no answer within %v", c.nodeTimeout())
 		}

@@ -53,7 +53,7 @@ func nameIn(key, namespace string) (name string, ok bool) {
 		return "", false
 	}
 	name, kind, ok := strings.Cut(rest, "}:")
-	return name, ok && name != "" && (kind == "lease" || kind == "epoch")
+	return name, ok && name != "" && (kind == "lease" || kind == "epoch" || kind == "last-run")
 }
 
 // escape escapes the special characters of a Redis pattern.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
 // State is the state of all elections and nodes at one time.
@@ -37,7 +39,8 @@ type Election struct {
 	On      []int     `json:"on,omitempty"` // nodes that have it, if there are several
 	Unknown bool      `json:"unknown,omitempty"`
 
-	Advertised string `json:"advertised,omitempty"` // by the leader
+	Advertised string        `json:"advertised,omitempty"` // by the leader
+	LastRun    *runs.Summary `json:"lastRun,omitempty"`    // of a job
 }
 
 // Term is an observed term.

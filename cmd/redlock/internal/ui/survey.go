@@ -10,6 +10,7 @@ import (
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
 const (
@@ -117,6 +118,9 @@ func (s *survey) readElection(ctx context.Context, name string) Election {
 		return e // nobody can lead it
 	}
 	h, held, err := s.cfg.Manager.Holder(ctx, keys.Lease)
+	if err == nil {
+		e.LastRun, err = runs.Summarize(ctx, s.cfg.Manager, keys.LastRun, h.FencingToken)
+	}
 	if err != nil {
 		e.Unknown = true
 		return e

@@ -58,8 +58,9 @@ function showNodes(nodes, now) {
 function showElection(row, election, nodes, now, span) {
   const { leader, epoch, since, left, lease, unknown } = election;
   const late = left < lease / 2; // renewals are missing
-  row.element.className = unknown ? "unknown" : leader ? (late ? "late" : "") : "vacant";
-  const who = unknown ? "unknown" : leader ? short(leader) : "nobody leads";
+  const run = !unknown && !leader && election.lastRun; // of an idle job
+  row.element.className = unknown ? "unknown" : run ? (run.bad ? "failed" : "idle") : leader ? (late ? "late" : "") : "vacant";
+  const who = unknown ? "unknown" : run ? run.result : leader ? short(leader) : "nobody leads";
   if (row.who.textContent !== who && row.who.textContent !== "") {
     find("news").textContent = `${election.name}: ${leader ? `${who} leads` : who}`;
   }
@@ -68,15 +69,22 @@ function showElection(row, election, nodes, now, span) {
   row.swatch.className = leader ? colorOf(leader) : "";
   const vacantSince = row.terms.at(-1)?.to;
   set(row.epoch, unknown ? "too few nodes answer"
+    : run ? (run.start ? `${duration(now - Date.parse(run.start))} ago on ${short(run.identity)}` : "")
     : leader ? [epoch && `epoch ${epoch}`, since && `for ${duration(now - Date.parse(since))}`].filter(Boolean).join(" ")
     : vacantSince ? `for ${duration(now - Date.parse(vacantSince))}` : "");
   row.bar.style.width = `${Math.min(100, (100 * left) / lease || 0)}%`;
   set(row.seconds, `${Math.ceil(left / 1000)} s left`);
   const on = election.on && `The lease is on ${election.on.length} of ${nodes.length} nodes: ${election.on.map((i) => nodes[i].name).join(", ")}.`;
-  set(row.detail, [leader && `Led by ${leader}.`, election.advertised && `It advertises ${election.advertised}.`, on].filter(Boolean).join(" "));
+  set(row.detail, [leader && `Led by ${leader}.`, election.advertised && `It advertises ${election.advertised}.`, on, describeRun(election.lastRun)].filter(Boolean).join(" "));
   showTimeline(row, now, span);
   if (row.details.open) showTable(row, now);
   filter(row);
+}
+
+function describeRun(run) {
+  if (!run?.start) return "";
+  const took = run.end ? `, and took ${duration(Date.parse(run.end) - Date.parse(run.start))}` : "";
+  return `The last run began at ${new Date(run.start).toLocaleString()} on ${run.identity}${took}: ${run.result}.`;
 }
 
 // The rectangles stand where their times are, in seconds after the first one; the window moves over them.
@@ -118,7 +126,7 @@ function showNote({ elections, problem }) {
   const empty = elections.length ? "" : "There is no election in this namespace yet. It appears here when its first candidate begins.";
   find("note").hidden = !(problem || empty);
   set(find("note"), problem || empty);
-  const vacant = elections.filter((e) => !e.leader).length;
+  const vacant = elections.filter((e) => !e.leader && (!e.lastRun || e.lastRun.bad)).length;
   document.title = vacant ? `(${vacant}) Elections` : "Elections";
 }
 

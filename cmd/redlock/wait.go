@@ -1,0 +1,85 @@
+//go:build linux || darwin
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/backoff"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// patience returns how long Redis may be away, or refuse the lease.
+func (r *runner) patience() time.Duration {
+	if r.noWait {
+		return max(r.leaseDuration*2/5, 4*r.redis.Timeout)
+	}
+	return cmp.Or(r.wait, 4*r.leaseDuration)
+}
+
+// awaitRedis returns when a majority of the nodes answers. Waiting does not mend a wrong password.
+func (r *runner) awaitRedis(ctx context.Context) error {
+	for first := true; ; first = false {
+		err := r.redis.Ping(ctx)
+		if err == nil || redis.IsAuthError(err) || r.started.Elapsed() > r.patience() {
+			return err
+		}
+		if first {
+			r.noteWait(fmt.Sprintf("waiting up to %v for Redis: %v", r.patience(), err), false)
+		}
+		if !backoff.Sleep(ctx, 250*time.Millisecond) {
+			return err
+		}
+	}
+}
+
+// noteWait says what redlock waits for. cron mails all output, so there it prints only what is unusual.
+func (r *runner) noteWait(text string, unusual bool) {
+	if r.g.log.Enabled() {
+		r.g.log.Info("Waiting", "lease", r.lease, "reason", text)
+	} else if unusual || isInteractive() {
+		fmt.Fprint(os.Stderr, line("redlock: "+text))
+	}
+}
+
+func (r *runner) onLeader(l election.Leader) {
+	switch {
+	case !r.once || l.Identity == "" || r.elector.IsLeader() || r.claimed.Load():
+	case r.noWait:
+		r.giveUp(fmt.Errorf("%s leads %s, and --no-wait was given", l.Identity, r.lease), exitNotAcquired)
+	default:
+		ofEarlierTick := r.started.Time().Sub(l.Since) > cmp.Or(r.within, defaultWithin)+time.Second // Since has whole seconds
+		r.noteWait(fmt.Sprintf("waiting for %s, which has run %s since %s; see --wait", l.Identity, r.lease, l.Since.Format(time.DateTime)), ofEarlierTick)
+	}
+}
+
+// limitWait ends a candidate with --once that has waited for too long. A lock delay is no refusal: otherwise no machine would run
+// the job after a restart of Redis.
+func (r *runner) limitWait(ctx context.Context) {
+	for answered := time.Now(); !r.claimed.Load() && backoff.Sleep(ctx, 100*time.Millisecond); {
+		leader, _ := r.elector.Leader()
+		err, late := r.elector.Err(), r.wait > 0 && r.started.Elapsed() > r.wait
+		switch led := leader != "" && err == nil; {
+		case led && late:
+			r.giveUp(fmt.Errorf("%s still leads %s, and --wait is %v", leader, r.lease, r.wait), exitNotAcquired)
+		case !late && (led || r.elector.Delayed()):
+			answered = time.Now()
+		case late || time.Since(answered) > r.patience():
+			r.giveUp(fmt.Errorf("%s: Redis has not granted the lease within %v: %w", r.lease, r.patience(), cmp.Or(err, redlock.ErrNotAcquired)), exitUnreachable)
+		}
+	}
+}
+
+// giveUp ends the candidate, unless it leads or has led.
+func (r *runner) giveUp(err error, code int) {
+	if !r.elector.IsLeader() && r.claimed.CompareAndSwap(false, true) {
+		r.finish(exitError{err, code})
+	}
+}
