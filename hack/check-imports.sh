@@ -16,6 +16,7 @@ forbid() {
 	status=1
 }
 forbid "./redlock ./connect" 'k8s\.io|prometheus' "must not need Kubernetes or Prometheus"
+forbid ./cronjob 'k8s\.io' "must not need Kubernetes"
 forbid ./redlock/internal/... "^$module/redlock$" "must not know Manager or Lock"
 forbid ./redlock/internal/quorum 'redis|^net$' "must do no I/O"
 forbid ./election "^$module/resourcelock" "must not depend on the other way to elect"

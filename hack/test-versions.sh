@@ -12,4 +12,4 @@ fi
 	./redlock/... ./resourcelock ./connect ./election ./electiontest ./redlockctrl ./fenced ./shards/shardctrl
 "$GO" test -modfile=hack/newest.mod -tags newest -vet=off "$@" ./test/clients
 # For the packages with Kubernetes, go vet checks that they use nothing newer.
-GOTOOLCHAIN=go$("$GO" list -m -f '{{.GoVersion}}') "$GO" test -vet=off "$@" ./connect ./internal/testkit/bubble
+GOTOOLCHAIN=go$("$GO" list -m -f '{{.GoVersion}}') "$GO" test -vet=off "$@" ./connect ./cronjob

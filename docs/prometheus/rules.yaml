@@ -65,3 +65,19 @@ groups:
         for: 1m
         annotations:
           summary: "{{ $labels.name }}: nobody leads some shards"
+
+  - name: cron
+    rules:
+      - alert: CronTickMissed
+        expr: sum by (name) (redlock_cron_missed_total > 0 unless redlock_cron_missed_total offset 15m or increase(redlock_cron_missed_total[15m])) > 0 # also right after a start
+        annotations:
+          summary: "{{ $labels.name }}: a tick did not run"
+      - alert: CronRunFailed
+        expr: sum by (name) (redlock_cron_failed_total > 0 unless redlock_cron_failed_total offset 15m or increase(redlock_cron_failed_total[15m])) > 0 # also right after a start
+        annotations:
+          summary: "{{ $labels.name }}: a run has failed"
+      - alert: CronJobBlocked
+        expr: min by (name) (redlock_cron_blocked) > 0
+        for: 2m
+        annotations:
+          summary: "{{ $labels.name }}: no replica can run the job"

@@ -160,3 +160,42 @@ tests:
         exp_alerts:
           - exp_labels: { name: ns/a }
             exp_annotations: { summary: "ns/a: nobody leads some shards" }
+
+  - name: a tick did not run
+    interval: 15s
+    input_series:
+      - series: redlock_cron_missed_total{name="ns/a",instance="1"}
+        values: 0x20 1x40
+    alert_rule_test:
+      - { alertname: CronTickMissed, eval_time: 4m }
+      - alertname: CronTickMissed
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { name: ns/a }
+            exp_annotations: { summary: "ns/a: a tick did not run" }
+
+  - name: a run has failed
+    interval: 15s
+    input_series:
+      - series: redlock_cron_failed_total{name="ns/a",instance="1"}
+        values: 0x20 1x40
+    alert_rule_test:
+      - { alertname: CronRunFailed, eval_time: 4m }
+      - alertname: CronRunFailed
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { name: ns/a }
+            exp_annotations: { summary: "ns/a: a run has failed" }
+
+  - name: no replica can run the job
+    interval: 15s
+    input_series:
+      - series: redlock_cron_blocked{name="ns/a",instance="1"}
+        values: 0x20 1x40
+    alert_rule_test:
+      - { alertname: CronJobBlocked, eval_time: 4m }
+      - alertname: CronJobBlocked
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { name: ns/a }
+            exp_annotations: { summary: "ns/a: no replica can run the job" }

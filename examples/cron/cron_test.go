@@ -18,7 +18,10 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	exitAsReplica()
+	goleak.VerifyTestMain(m)
+}
 
 func TestDemo(t *testing.T) {
 	t.Run("embedded", func(t *testing.T) {
@@ -46,7 +49,7 @@ func TestDemoReportsWhatIsMissing(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := d.run(ctx); err == nil || !strings.Contains(err.Error(), `waiting for 3 runs of "report"`) {
+		if err := d.elected(ctx); err == nil || !strings.Contains(err.Error(), `waiting for 3 runs of "report"`) {
 			t.Errorf("error is %v", err)
 		}
 	})

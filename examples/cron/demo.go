@@ -36,7 +36,7 @@ type demo struct {
 }
 
 func (d *demo) run(ctx context.Context) error {
-	for _, part := range []func(context.Context) error{d.elected, d.stale, d.locked, d.ticker} {
+	for _, part := range []func(context.Context) error{d.managed, d.elected, d.stale, d.locked} {
 		if err := part(ctx); err != nil {
 			return err
 		}
@@ -201,53 +201,6 @@ func (d *demo) locked(ctx context.Context) (err error) {
 	return errors.Join(runs.check(job), d.check(ctx, job))
 }
 
-// ticker shows the same without gocron: Lead runs a loop while it leads.
-func (d *demo) ticker(ctx context.Context) (err error) {
-	const job = "heartbeat"
-	d.print("ticker: two plain tickers; each waits for its turn to lead, ticks three times and leaves")
-	hosts := map[string]*host{}
-	defer func() { err = errors.Join(err, stopAll(hosts)) }()
-	done := make(chan error, 2)
-	for _, name := range []string{"g", "h"} {
-		h, err := d.newHost(name)
-		if err != nil {
-			return err
-		}
-		hosts[name] = h
-		cfg := d.election(job)
-		cfg.Manager, cfg.Identity = h.leases, name
-		go func() {
-			done <- election.Lead(ctx, cfg, func(term context.Context) error {
-				epoch, _ := election.EpochFrom(term)
-				return d.tick(term, job, name, epoch)
-			})
-		}()
-	}
-	if err := errors.Join(<-done, <-done); err != nil {
-		return err
-	}
-	if _, err := d.awaitRuns(ctx, job, 3, 2); err != nil {
-		return err
-	}
-	return d.check(ctx, job)
-}
-
-func (d *demo) tick(ctx context.Context, job, name string, epoch uint64) error {
-	ticker := time.NewTicker(every)
-	defer ticker.Stop()
-	for range 3 {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-		if err := d.store.write(ctx, claimAgain, job, name, epoch); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // overlapCounter counts the runs that overlap.
 type overlapCounter struct{ running, overlaps atomic.Int32 }
 
@@ -312,8 +265,8 @@ func (d *demo) key(job, what string) string { return fmt.Sprintf("{%s/%s}:%s", d
 func (d *demo) clear() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	for _, job := range []string{"report", "billing", "cleanup", "heartbeat"} {
-		if err := d.admin.Del(ctx, d.key(job, "lease"), d.key(job, "epoch"), d.key(job, "fence"), d.key(job, "term"), d.key(job, "timer")).Err(); err != nil {
+	for _, job := range []string{"report", "billing", "cleanup", "invoices", "operator"} {
+		if err := d.admin.Del(ctx, d.key(job, "lease"), d.key(job, "epoch"), d.key(job, "fence"), d.key(job, "term"), d.key(job, "timer"), d.key(job, "last-run")).Err(); err != nil {
 			return fmt.Errorf("removing the keys of the demo: %w", err)
 		}
 	}

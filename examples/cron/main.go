@@ -35,6 +35,7 @@ Flags:
 `
 
 func main() {
+	exitAsReplica()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	switch err := run(ctx, os.Args[1:]); {

@@ -32,6 +32,7 @@ var imports = map[string]string{
 	"flag":           "flag",
 	"testing":        "testing",
 	"synctest":       "testing/synctest",
+	"cronjob":        "github.com/ndyakov/go-redlock/cronjob",
 	"errors":         "errors",
 	"fenced":         "github.com/ndyakov/go-redlock/fenced",
 	"gocron":         "github.com/go-co-op/gocron/v2",

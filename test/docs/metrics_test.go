@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/redlock/redlockprom"
@@ -23,7 +24,7 @@ var metric = regexp.MustCompile(`redlock_[a-z_]+[a-z]`)
 
 // An alert with a metric that does not exist never fires.
 func TestTheMetricsOfThePagesExist(t *testing.T) {
-	names := slices.Concat(metricsOfALeader(t), metricsOfLeases(t), metricsOfShards(t))
+	names := slices.Concat(metricsOfALeader(t), metricsOfLeases(t), metricsOfShards(t), metricsOfJobs(t))
 	for _, p := range readPages(t, root) {
 		text := strings.Join(p.lines, "\n")
 		for _, b := range p.blocks {
@@ -101,4 +102,23 @@ func metricsOfALeader(t *testing.T) (names []string) {
 		t.Fatalf("%q: %v", names, err)
 	}
 	return names
+}
+
+func metricsOfJobs(t *testing.T) (found []string) {
+	t.Helper()
+	registry := prometheus.NewRegistry()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	s, err := cronjob.New(cronjob.Config{Manager: newManager(t), Registerer: registry}, cronjob.Job{
+		Name: "pages", Schedule: cronjob.Every(100 * time.Millisecond),
+		Run: func(context.Context, time.Time, uint64) (err error) {
+			defer cancel()
+			found, err = namesIn(registry)
+			return err
+		},
+	})
+	if err != nil || s.Run(ctx) != nil {
+		t.Fatal(err)
+	}
+	return found
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"k8s.io/client-go/tools/leaderelection"
 
+	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -66,7 +67,9 @@ func newInstance(t *testing.T, addr string) *instance {
 		return m
 	}
 	i.manager, i.hasty = manager(5*time.Second), manager(100*time.Millisecond)
-	var err error
+	unobserved, err := redlock.NewSingle(rdb) // more series would not be scraped in time
+	must(t, err)
+	t.Cleanup(func() { _ = unobserved.Close() })
 	i.elector, err = election.New(election.Config{
 		Manager: i.manager, Namespace: "monitoring", Name: "test", Registerer: i.registry, ReleaseOnCancel: true,
 		LeaseDuration: 5 * time.Second, RenewDeadline: 4 * time.Second, RetryPeriod: 100 * time.Millisecond,
@@ -85,10 +88,14 @@ func newInstance(t *testing.T, addr string) *instance {
 	})
 	running.Go(func() {
 		work := func(context.Context, int) error { return nil }
-		if err := shards.Run(ctx, shards.Config{Manager: i.manager, Name: "group", Shards: 2, Registerer: i.registry, Work: work}); err != nil {
+		if err := shards.Run(ctx, shards.Config{Manager: unobserved, Name: "group", Shards: 2, Registerer: i.registry, Work: work}); err != nil {
 			t.Error(err)
 		}
 	})
+	jobs, err := cronjob.New(cronjob.Config{Manager: unobserved, Registerer: i.registry},
+		cronjob.Job{Name: "job", Schedule: cronjob.Every(time.Second), Run: func(context.Context, time.Time, uint64) error { return nil }})
+	must(t, err)
+	running.Go(func() { _ = jobs.Run(ctx) })
 	t.Cleanup(running.Wait)
 	t.Cleanup(cancel)
 	i.scraped = httptest.NewServer(promhttp.HandlerFor(i.registry, promhttp.HandlerOpts{}))

@@ -59,6 +59,7 @@ var kinds = map[string]func(context.Context, Task) (Measurement, error){
 	"waiters":    inOne(waiters),
 	"elections":  startElections,
 	"renewals":   inOne(renewalsAndHandovers),
+	"cron":       inOne(cronTick),
 	"succession": inOne(succession),
 }
 

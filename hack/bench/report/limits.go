@@ -66,6 +66,10 @@ var limits = []Limit{
 	{"far-leases", contender.Ours, "lost", none},
 	{"far-leases", contender.Ours, "not acquired", none},
 
+	{"cron-1000", contender.Ours, "all started after", atMost(1000 * ms)},
+	{"cron-1000", contender.Ours, "idle commands", none},
+	{"cron-10000", contender.Ours, "CPU", timesIn("cron-1000", 12, 0, "12 times that of 1000")},
+
 	{"replica-pairs", contender.Ours, "to the floor", atMost(1.3)},
 	{"replica-elections", contender.OursElection, "lost", none},
 	{"replica-elections", contender.OursElection, "not begun", none},
@@ -114,15 +118,15 @@ func atMost(v float64) bound {
 var none = atMost(0)
 
 var (
-	likeHealthy  = timesHealthy(3, 5*ms, "three times healthy and 5 ms")
-	twiceHealthy = timesHealthy(2, 0, "twice healthy")
+	likeHealthy  = timesIn("redlock", 3, 5*ms, "three times healthy and 5 ms")
+	twiceHealthy = timesIn("redlock", 2, 0, "twice healthy")
 )
 
-// timesHealthy compares with the same contender on three healthy nodes.
-func timesHealthy(factor, extra float64, formula string) bound {
-	return bound{formula: formula, needs: "redlock", of: func(r *Report, l Limit) (float64, bool) {
-		healthy, found := r.value("redlock", l.Contender, l.Metric)
-		return factor*healthy + extra, found
+// timesIn compares with the same contender in another scenario.
+func timesIn(scenario string, factor, extra float64, formula string) bound {
+	return bound{formula: formula, needs: scenario, of: func(r *Report, l Limit) (float64, bool) {
+		there, found := r.value(scenario, l.Contender, l.Metric)
+		return factor*there + extra, found
 	}}
 }
 

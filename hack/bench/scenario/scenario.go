@@ -79,5 +79,6 @@ func All() []*Scenario {
 	all = append(all, waitScenarios()...)
 	all = append(all, manyScenarios()...)
 	all = append(all, electionScenarios()...)
+	all = append(all, cronScenarios()...)
 	return append(all, replicaScenarios()...)
 }

@@ -1,0 +1,70 @@
+package measure
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/connect"
+	"github.com/ndyakov/go-redlock/cronjob"
+)
+
+// dailyFrom is a schedule.
+type dailyFrom time.Time
+
+func (d dailyFrom) Next(t time.Time) time.Time {
+	if t.Before(time.Time(d)) {
+		return time.Time(d)
+	}
+	return t.Add(24 * time.Hour)
+}
+
+// cronTick measures one tick of Count jobs on three replicas. They have the Patience to settle before it, and after it.
+func cronTick(ctx context.Context, t Task) (Result, error) {
+	tick := time.Now().Add(t.Patience).Round(0)
+	var started, took atomic.Int64
+	jobs := make([]cronjob.Job, t.Count)
+	for i := range jobs {
+		jobs[i] = cronjob.Job{Name: fmt.Sprint("job-", i), Schedule: dailyFrom(tick), Run: func(context.Context, time.Time, uint64) error {
+			if started.Add(1) == int64(t.Count) {
+				took.Store(int64(time.Since(tick)))
+			}
+			return nil
+		}}
+	}
+	ctx, stop := context.WithCancel(ctx)
+	var replicas sync.WaitGroup
+	defer func() { stop(); replicas.Wait() }()
+	for range 3 {
+		leases, err := connect.To(t.Addrs...)
+		if err != nil {
+			return Result{}, err
+		}
+		s, err := cronjob.New(cronjob.Config{Manager: leases.Manager}, jobs...)
+		if err != nil {
+			return Result{}, errors.Join(err, leases.Close())
+		}
+		replicas.Go(func() { _ = s.Run(ctx); _ = leases.Close() })
+	}
+	time.Sleep(time.Until(tick) - 100*time.Millisecond)
+	cpu := cpuTime()
+	time.Sleep(t.Patience)
+	cpu = cpuTime() - cpu
+	if n := started.Load(); n != int64(t.Count) {
+		return Result{}, fmt.Errorf("%d runs of %d jobs", n, t.Count)
+	}
+	watch := redis.NewClient(&redis.Options{Addr: t.Direct})
+	defer watch.Close()
+	idle, err := startCosts(ctx, watch)
+	if err != nil {
+		return Result{}, err
+	}
+	time.Sleep(t.Idle)
+	values, err := idle.per(ctx, 1)
+	return Result{Values: map[string]float64{"all started": float64(took.Load()), "cpu": float64(cpu), "idle commands": values["commands"]}}, err
+}
