@@ -110,7 +110,8 @@ func (h *history) shardRecord() shardRecord {
 	r := make(shardRecord, len(h.shards))
 	for shard, terms := range h.shards {
 		for _, t := range terms {
-			r[shard] = append(r[shard], new(*t))
+			copied := *t
+			r[shard] = append(r[shard], &copied)
 		}
 	}
 	return r
