@@ -22,7 +22,7 @@ type Elector struct {
 	*election.Elector
 
 	decided  chan struct{} // closed when the first leader is known, or too late
-	decide   func()
+	once     sync.Once
 	patience time.Duration
 
 	mu   sync.Mutex
@@ -35,7 +35,6 @@ type Elector struct {
 func NewElector(cfg election.Config) (*Elector, error) {
 	leadership.DefaultDurations(&cfg.LeaseDuration, &cfg.RenewDeadline, &cfg.RetryPeriod)
 	e := &Elector{decided: make(chan struct{}), patience: 2 * cfg.LeaseDuration}
-	e.decide = sync.OnceFunc(func() { close(e.decided) })
 	cfg.Callbacks = leaderelection.LeaderCallbacks{OnStartedLeading: e.lead, OnStoppedLeading: func() {}, OnNewLeader: func(string) {
 		if !e.Elector.IsLeader() {
 			e.decide()
@@ -47,6 +46,8 @@ func NewElector(cfg election.Config) (*Elector, error) {
 	e.Elector, err = election.New(cfg)
 	return e, err
 }
+
+func (e *Elector) decide() { e.once.Do(func() { close(e.decided) }) }
 
 // lead lets tasks run until the term ends, and waits for running tasks. The lease is kept until lead returns.
 func (e *Elector) lead(term context.Context) {
