@@ -84,6 +84,7 @@ func (c *Config) settings() []*setting {
 		text(&c.ServerName, "server-name", "`name` in the server's certificate, if it is not the host of the address"),
 		newSetting(&c.Manager.Volatile, "volatile", "bool",
 			"Redis may lose its data: the first term on an empty Redis waits for one lease duration, and epochs follow the clock", strconv.ParseBool),
+		newSetting(&c.Manager.NoHistory, "no-history", "bool", "do not store the last terms in Redis", strconv.ParseBool),
 		newSetting(&c.Manager.ReplicaAcks, "replica-acks", "int", "`number` of replicas that must confirm each acquisition and renewal", strconv.Atoi),
 		newSetting(&c.Manager.OperationTimeout, "timeout", "duration", "`duration` that the nodes have to answer one command", time.ParseDuration),
 	}

@@ -59,6 +59,9 @@ type Config struct {
 	// It needs WAIT, and the client of a server, of Sentinel or of a Cluster. Default: 0.
 	ReplicaAcks int
 
+	// NoHistory keeps elections from storing their last terms in Redis: see Manager.History. Default: they store them.
+	NoHistory bool
+
 	// Observer receives the events of leases: when they are acquired, refused, renewed, lost and released, and how
 	// long that took. Default: none.
 	Observer Observer

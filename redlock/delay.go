@@ -118,7 +118,7 @@ func (l *Lock) endDelays(ctx context.Context, t *term, u *undoPhase) {
 	for node, nonce := range nonces {
 		c := ph.command(ctx, node, ph)
 		c.Urgent, c.Retryable = true, true
-		t.lease.witness.prepare(c, wire.Release, l.opts.expiry, nonce, l.channelArg)
+		t.lease.witness.prepare(c, wire.Release, l.opts.expiry, "", nonce, l.channelArg)
 		l.m.peers[node].Submit(c)
 	}
 	_ = ph.collect(context.Background(), ph.timeout, func(answer) bool { return false }) // a delay also ends by itself

@@ -78,7 +78,7 @@ func (a *acquisition) prepare(c *transport.Command) {
 		script, args = wire.Propose, append(args, strconv.FormatUint(a.floor+1, 10))
 	}
 	if w := l.opts.witness; w != nil {
-		w.prepare(c, script, l.opts.expiry, args...)
+		w.prepare(c, script, l.opts.expiry, ls.entry.String(), args...)
 		return
 	}
 	c.CallScript(script, keys, args...)

@@ -21,6 +21,7 @@ type lease struct {
 
 	keyArg, channelArg, tokenArg any // the key, the release channel and the token, as arguments of commands
 
+	entry  *historyEntry // nil without WithIdentity
 	stores atomic.Uint64 // calls of Lock.Store
 
 	mu               sync.Mutex
@@ -55,6 +56,7 @@ const (
 func newLease(lock *Lock, n int) *lease {
 	l := &lease{key: lock.key, keyArg: lock.keyArg, channelArg: lock.channelArg, token: wire.NewToken()}
 	l.tokenArg, l.witness, l.ttl = l.token, lock.opts.witness, lock.opts.expiry
+	l.entry = newHistoryEntry(lock.opts.identity)
 	l.nodes = l.single[:]
 	if n != 1 {
 		l.nodes = make([]leaseOnNode, n)

@@ -22,6 +22,7 @@ type lockOptions struct {
 	counterKey    string
 	fenceFloor    func(context.Context) (uint64, error)
 	metadata      string
+	identity      string
 	witness       *Witness
 	onRenewal     func(time.Duration)
 
@@ -123,6 +124,9 @@ func (m *Manager) checkOptions(key string, o *lockOptions) error {
 	if w := o.witness; w != nil && (w.m != m || w.key != key || w.counterKey != o.counterKey) {
 		return invalid("WithLockDelay", fmt.Sprintf("the Witness of %q and %q", w.key, w.counterKey),
 			"it needs the same Manager, key and counter as the Lock")
+	}
+	if o.identity != "" && o.witness == nil {
+		return invalid("WithIdentity", "given alone", "it needs WithLockDelay")
 	}
 	return m.checkFencing(key, o)
 }

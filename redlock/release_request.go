@@ -22,6 +22,12 @@ var ErrBareLease = errors.New("the lease has neither metadata nor a fencing toke
 // ErrBareLease if the holder cannot be asked. If too few nodes answer, it returns a *QuorumError that is ErrInconclusive, and the
 // holder may or may not learn of the request. It can be repeated.
 func (m *Manager) RequestRelease(ctx context.Context, key string) error {
+	return m.RequestHandover(ctx, key, "")
+}
+
+// RequestHandover is RequestRelease for a lease WithLockDelay. For 0.3 of its TTL after the release, it is reserved for a Lock
+// whose WithIdentity is successor, or begins with successor and "_". Then anybody can acquire it.
+func (m *Manager) RequestHandover(ctx context.Context, key, successor string) error {
 	if key == "" {
 		return invalid("key", `""`, "a lease needs a name")
 	}
@@ -38,8 +44,12 @@ func (m *Manager) RequestRelease(ctx context.Context, key string) error {
 	if s.isBare() {
 		return failed(opRequestRelease, key, ErrBareLease)
 	}
+	keys := []wire.Arg{key}
+	if recordKey, _, _ := wire.DelayKeys(key); successor != "" {
+		keys = append(keys, recordKey)
+	}
 	return m.ask(ctx, opRequestRelease, key, ErrNotHeld, func(_ *peer, c *transport.Command) {
-		c.CallScript(wire.Request, []wire.Arg{key}, s.leadingToken)
+		c.CallScript(wire.Request, keys, s.leadingToken, successor)
 	})
 }
 

@@ -142,7 +142,7 @@ func TestRequestIsForOneLease(t *testing.T) {
 		l := p.NewLock("k", redlock.WithMetadata("m"))
 		must(t, l.TryLock(t.Context()))
 		must(t, p.RequestRelease(t.Context(), "k")) // the server learns the script
-		late := holdCommand(w[0], func(args []string) bool { return len(args) == 4 })
+		late := holdCommand(w[0], func(args []string) bool { return len(args) == 5 })
 		wantIs(t, p.RequestRelease(t.Context(), "k"), redlock.ErrInconclusive)
 		mustRelease(t, l)
 		must(t, l.TryLock(t.Context()))

@@ -35,6 +35,7 @@ type term struct {
 
 	metadata replacedMetadata
 	request  releaseRequest
+	reason   EndReason // of Lock.SetEndReason
 }
 
 type state int
@@ -176,6 +177,7 @@ func (t *term) end(s state, why error) bool {
 		return false
 	}
 	t.state, t.endErr = s, why
+	t.noteEnd()
 	t.l.m.schedule.Remove(&t.entry)
 	if r := t.renewal; r != nil {
 		r.finish(t, s.cause())

@@ -31,10 +31,11 @@ type Witness struct {
 
 // witnessed is what a Witness has seen on one node.
 type witnessed struct {
-	counter      uint64
-	expect       wire.Expectation
-	confirmedRun string
-	forbiddenAt  time.Time // when the user was last refused the record
+	counter            uint64
+	expect             wire.Expectation
+	confirmedRun       string
+	forbiddenAt        time.Time // when the user was last refused the record
+	historyForbiddenAt time.Time
 }
 
 // rightsInterval is how long a Witness does without the record after it was refused. Each refusal is an entry in the ACL log.
@@ -46,10 +47,10 @@ func (m *Manager) NewWitness(key, counterKey string, log logr.Logger) *Witness {
 	if log.IsZero() {
 		log = m.cfg.Logger
 	}
-	recordKey, timerKey := wire.DelayKeys(key)
+	recordKey, timerKey, historyKey := wire.DelayKeys(key)
 	return &Witness{
 		m: m, log: log, key: key, counterKey: counterKey, nodes: make([]witnessed, len(m.peers)),
-		keys: []wire.Arg{key, cmp.Or(counterKey, key), recordKey, timerKey},
+		keys: []wire.Arg{key, cmp.Or(counterKey, key), recordKey, timerKey, historyKey},
 	}
 }
 
@@ -64,7 +65,7 @@ func (w *Witness) Holder(ctx context.Context, ttl time.Duration) (h Holder, held
 	defer w.leave()
 	h, held, err = w.m.holder(ctx, w.key, func(_ *peer, c *transport.Command) {
 		c.Retryable, c.Replicated = true, true
-		w.prepare(c, wire.Read, ttl)
+		w.prepare(c, wire.Read, ttl, "")
 	})
 	w.noteToken(h.FencingToken)
 	return h, held, err
@@ -107,11 +108,13 @@ func (w *Witness) noteToken(token uint64) uint64 {
 }
 
 // prepare makes c a call of the script with the lock delay. Read its reply with reportOf.
-func (w *Witness) prepare(c *transport.Command, script *wire.Script, ttl time.Duration, args ...wire.Arg) {
+func (w *Witness) prepare(c *transport.Command, script *wire.Script, ttl time.Duration, note string, args ...wire.Arg) {
 	keys, e := w.keys, w.evidence(c.Node, ttl)
 	recorded := w.mayRecord(c.Node)
-	if !recorded {
+	if e.Note = note; !recorded {
 		keys = keys[:2]
+	} else if note == "" || !w.mayKeepHistory(c.Node) {
+		keys = keys[:4]
 	}
 	c.CallScript(wire.Delayed[script], keys, slices.Concat(args, e.Args())...)
 	c.Again = func(c *transport.Command, v wire.Reply, err error) bool {
@@ -122,6 +125,8 @@ func (w *Witness) prepare(c *transport.Command, script *wire.Script, ttl time.Du
 		switch {
 		case r.Unconfirmed && r.Run != "" && c.Replicated && c.Unconfirmed() == nil:
 			w.update(c.Node, func(n *witnessed) { n.confirmedRun = r.Run })
+		case len(keys) == 5 && transport.IsNoPermission(err):
+			w.update(c.Node, func(n *witnessed) { n.historyForbiddenAt = time.Now() })
 		case recorded && w.noteForbidden(c.Node, err):
 		case (script == wire.Read || script == wire.Release) && transport.IsReply(err) && transport.NotExecuted(err):
 			c.Again = nil // a full server, or a slot that moves, still allows the plain script
@@ -130,7 +135,7 @@ func (w *Witness) prepare(c *transport.Command, script *wire.Script, ttl time.Du
 		default:
 			return false
 		}
-		w.prepare(c, script, ttl, args...)
+		w.prepare(c, script, ttl, note, args...)
 		return true
 	}
 }
@@ -189,6 +194,11 @@ func (w *Witness) mayRecord(node int) (may bool) {
 		w.update(node, func(n *witnessed) { may = n.forbiddenAt.IsZero() || time.Since(n.forbiddenAt) > rightsInterval })
 	}
 	return may
+}
+
+func (w *Witness) mayKeepHistory(node int) (may bool) {
+	w.update(node, func(n *witnessed) { may = time.Since(n.historyForbiddenAt) > rightsInterval })
+	return may && !w.m.cfg.NoHistory
 }
 
 // noteForbidden reports whether err may mean that the user has no right to the record.

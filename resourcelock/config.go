@@ -72,7 +72,7 @@ func New(cfg Config) (*Lock, error) {
 	}
 	l := &Lock{cfg: cfg, transitions: -1}
 	l.contexts = make(map[*workContext]struct{})
-	l.metrics = leadermetrics.New(l.Describe(), l.leadingLock)
+	l.metrics = leadermetrics.New(l.Describe(), nil, l.leadingLock)
 	l.log = cfg.Logger.WithValues("lease", l.Describe(), "identity", cfg.Identity)
 	l.candidate = record.NewCandidate(cfg.Manager, keys, cfg.hasEpochs(), cfg.FenceFloor, l.log)
 	return l, nil

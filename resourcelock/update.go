@@ -69,7 +69,7 @@ func (l *Lock) acquire(ctx context.Context, ler rl.LeaderElectionRecord) error {
 	t := &term{record: ler, ttl: ttl}
 	t.lock = l.candidate.NewLock(ttl, record.Encode(ler, l.cfg.Advertise),
 		record.Timeout{After: callTimeout(ttl), Name: "a third of the lease duration"},
-		redlock.WithRenewDeadline(l.cfg.Manager.Validity(ttl)), redlock.WithRenewalTimer(l.metrics.ObserveRenewal))
+		redlock.WithRenewDeadline(l.cfg.Manager.Validity(ttl)), redlock.WithIdentity(l.cfg.Identity), redlock.WithRenewalTimer(l.metrics.ObserveRenewal))
 	bounded, cancel := context.WithTimeout(ctx, 2*callTimeout(ttl)) // for FenceFloor, and for Redis
 	defer cancel()
 	if err = t.lock.TryLock(bounded); l.cfg.FastHandover && redlock.DelayOf(err) > 0 {

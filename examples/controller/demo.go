@@ -261,7 +261,7 @@ func (d *demo) cleanUp() {
 
 // removeKeys removes the keys of this run.
 func (d *demo) removeKeys() error {
-	return d.redis.remove(context.Background(), d.key("lease"), d.key("epoch"), d.key("term"), d.key("timer"), d.key("store"))
+	return d.redis.remove(context.Background(), d.key("lease"), d.key("epoch"), d.key("term"), d.key("timer"), d.key("history"), d.key("store"))
 }
 
 func round(d time.Duration) time.Duration { return d.Round(time.Millisecond) }

@@ -266,7 +266,8 @@ func (d *demo) clear() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	for _, job := range []string{"report", "billing", "cleanup", "invoices", "operator"} {
-		if err := d.admin.Del(ctx, d.key(job, "lease"), d.key(job, "epoch"), d.key(job, "fence"), d.key(job, "term"), d.key(job, "timer"), d.key(job, "last-run")).Err(); err != nil {
+		if err := d.admin.Del(ctx, d.key(job, "lease"), d.key(job, "epoch"), d.key(job, "fence"), d.key(job, "term"), d.key(job, "timer"),
+			d.key(job, "history"), d.key(job, "last-run")).Err(); err != nil {
 			return fmt.Errorf("removing the keys of the demo: %w", err)
 		}
 	}

@@ -9,10 +9,10 @@ import (
 // TimerKeep is how long the timer of a lock delay outlives its term: KEEP in delay.lua.
 const TimerKeep = 30 * 24 * time.Hour
 
-// DelayKeys returns the keys of the record and of the timer for the lease at key.
-func DelayKeys(key string) (record, timer string) {
+// DelayKeys returns the keys of the record, the timer and the history for the lease at key.
+func DelayKeys(key string) (record, timer, history string) {
 	name := strings.TrimSuffix(key, ":lease")
-	return name + ":term", name + ":timer"
+	return name + ":term", name + ":timer", name + ":history"
 }
 
 // Expectation says whether a server without a record has lost it.
@@ -29,6 +29,7 @@ const AnyRun = "*"
 
 // Evidence is what a caller knows of a lease on one node.
 type Evidence struct {
+	Note         string        // the Entry of the term, or ""
 	TTL          time.Duration // of a delay
 	Seen         uint64        // the highest value of the counter on this node
 	Known        uint64        // the highest fencing token anywhere
@@ -38,7 +39,7 @@ type Evidence struct {
 
 // Args returns the last arguments of a script in Delayed, with a new nonce.
 func (e Evidence) Args() []Arg {
-	return []Arg{Milliseconds(e.TTL), NewToken(), e.Seen, max(e.Known, e.Seen), string(e.Expect), e.ConfirmedRun}
+	return []Arg{e.Note, Milliseconds(e.TTL), NewToken(), e.Seen, max(e.Known, e.Seen), string(e.Expect), e.ConfirmedRun}
 }
 
 // Report is the reply of a script in Delayed.

@@ -23,22 +23,23 @@ var (
 	Renew    = load("19aa9400ea9ac1b1bf3d84a78382eaf58975b418", "renew")
 	Release  = load("6a642e45cf0000336ad9d8fde0a79062cb73e030", "release")
 	Metadata = load("7e04d6dbee2ed26b12f585b4a24b0ec7e3dcb4e9", "metadata")
-	Request  = load("c67f8e83033f2620d841b2e8aa0fe3ae986d7871", "request")
+	Request  = load("142a3c9c69d9c102d92fb99fbdfc691628c05417", "request")
 	ReadTTL  = load("958749096bd96979f5cbd9b8256e177572467fb2", "ttl")
 	Read     = load("d78b793df3b672eb3e7c2ea459944969c67280a6", "read")
 	Announce = load("340c6f69a1d63f4f2819ef0c02fcdd70379863f9", "announce")
 	Raise    = load("3a5512b2cc2d71a7642dec0e09f2627e74487843", "counter", "raise")
 	Probe    = load("2ef492220a5bfd9a1088594e4c2ebf6e9cdfa093", "counter", "probe")
 	Store    = load("15661add0349b53ffca99ef757829cb24c790bbb", "store")
+	History  = load("500f195c8a66d916d66061b3c8eafd77d7f2a27e", "history", "history_read")
 	Uptime   = load("099cdf9db0352183fad52572e4628c34eed44970", "uptime")
 )
 
 // Delayed has the variants of scripts for a lease with a lock delay. They take Evidence, and return a Report.
 var Delayed = map[*Script]*Script{
-	Acquire: load("0899329f20564346704e8ac3db2be920052d8324", "counter", "delay", "acquire", "delay_acquire"),
-	Propose: load("2fc600318745487bcb7a3c62fe6fabcf7d84b3ca", "counter", "delay", "propose", "delay_acquire"),
-	Release: load("1312ec66b8116956d53c7ea733ce0ffe6d0d41ac", "counter", "delay", "release", "delay_release"),
-	Read:    load("3bb3449971484cd832e0583538d3c40be4440e33", "counter", "delay", "read", "delay_read"),
+	Acquire: load("0948d198695daeaefd7268eb88149730ddda4c88", "counter", "history", "delay", "acquire", "delay_acquire"),
+	Propose: load("7b56914850b31ccef508e393b37dd8a99422b6e8", "counter", "history", "delay", "propose", "delay_acquire"),
+	Release: load("267be4034f60c846f67d4ef8a8965e3704fc8c90", "counter", "history", "delay", "release", "delay_release"),
+	Read:    load("db0fcbd393e7127d7bdd483cfb8eff4ff7142538", "counter", "delay", "read", "delay_read"),
 }
 
 //go:embed scripts

@@ -11,7 +11,7 @@ import (
 var allScripts = map[string]*Script{
 	"acquire": Acquire, "propose": Propose, "agree": Agree, "renew": Renew,
 	"release": Release, "read": Read, "metadata": Metadata, "request": Request, "ttl": ReadTTL, "uptime": Uptime,
-	"announce": Announce, "raise": Raise, "probe": Probe, "store": Store,
+	"announce": Announce, "raise": Raise, "probe": Probe, "history": History, "store": Store,
 	"delayed acquire": Delayed[Acquire], "delayed propose": Delayed[Propose], "delayed release": Delayed[Release], "delayed read": Delayed[Read],
 }
 

@@ -67,6 +67,7 @@ spec:
             - "~{$(POD_NAMESPACE)/$(ELECTION)}:epoch"
             - "~{$(POD_NAMESPACE)/$(ELECTION)}:term"
             - "~{$(POD_NAMESPACE)/$(ELECTION)}:timer"
+            - "~{$(POD_NAMESPACE)/$(ELECTION)}:history"
             - "~{$(POD_NAMESPACE)/$(ELECTION)}:store"
             - "&{$(POD_NAMESPACE)/$(ELECTION)}:released"
             - +get
@@ -83,6 +84,11 @@ spec:
             - +pubsub|numsub
             - +ping
             - +info
+            - +lpush
+            - +lindex
+            - +lset
+            - +ltrim
+            - +lrange
             - +hget
             - +hset
             - +hgetall

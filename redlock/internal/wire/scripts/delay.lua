@@ -3,23 +3,28 @@
 --   KEYS[1] the lease   KEYS[2] the counter, or KEYS[1] without fencing
 --   KEYS[3] the record of the last term, 'state:counter:ttl:run'; it has no TTL, so volatile-* does not evict it
 --   KEYS[4] the timer: the token of the term, or 'nonce::why' of a delay; either ends when only KEEP is left of its TTL
--- Without KEYS[3] and KEYS[4] a delay takes the place of the lease. The last six arguments are those of wire.Evidence.
+--           or 'for:successor' while the lease is reserved, after a release whose record ended in ':for:successor'
+--   KEYS[5] the history, if it is kept: see history.lua
+-- Without KEYS[3] and KEYS[4] a delay takes the place of the lease. The last seven arguments are those of wire.Evidence.
 local KEEP = 2592000000
 local n = #ARGV
 local ttl, nonce, seen, known, expect, confirmed = tonumber(ARGV[n - 5]), ARGV[n - 4], ARGV[n - 3], ARGV[n - 2], ARGV[n - 1], ARGV[n]
-local fenced = KEYS[2] ~= KEYS[1]
+local note, fenced = ARGV[n - 6], KEYS[2] ~= KEYS[1]
 
 local count = fenced and counter() or '0'
 if type(count) == 'table' then return count end
 
-local state, last_count, last_ttl, last_run, timer, run, promoted, refusal
+local state, last_count, last_ttl, last_run, timer, run, promoted, refusal, successor, reserved
 if KEYS[3] then
   local record = redis.pcall('GET', KEYS[3])
   if record then
     state, last_count, last_ttl, last_run = string.match(tostring(record), '^(%a+):(%d+):(%d+):(%w*)')
     if not state then return redis.error_reply("WRONGTYPE '" .. KEYS[3] .. "' is not the record of a lease: rename it, or the lease") end
+    successor = string.match(record, '^%a+:%d+:%d+:%w*:for:(.*)')
   end
   timer = redis.call('GET', KEYS[4])
+  reserved = timer and string.match(timer, '^for:(.*)')
+  if reserved then timer = nil end
   local info = redis.pcall('INFO', 'replication')
   if type(info) == 'string' then
     local at = string.find(info, 'master_replid:', 1, true) -- a pattern would be tried at every byte

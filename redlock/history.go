@@ -1,0 +1,155 @@
+package redlock
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-logr/logr"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/wire"
+)
+
+// WithIdentity names the holder of a lease WithLockDelay, for Manager.History and Manager.RequestHandover. The history is one more
+// key, which ends in ":history". A Redis user without the right to it has the lease all the same.
+func WithIdentity(identity string) LockOption {
+	return func(o *lockOptions) { o.identity = identity }
+}
+
+// EndReason says why a Term has ended.
+type EndReason string
+
+const (
+	EndReleased    EndReason = "released"
+	EndSteppedDown EndReason = "stepped down"
+	EndUnhealthy   EndReason = "unhealthy"
+	EndExpired     EndReason = "expired" // it was not renewed: its holder died, was paused, or could not reach Redis
+	EndGone        EndReason = "gone"    // it was deleted, or Redis lost it
+)
+
+// Term is one lease in a history. Its times are by the clocks of the holders.
+type Term struct {
+	Epoch    uint64    `json:"epoch"`    // the fencing token
+	Identity string    `json:"identity"` // its first 256 bytes
+	Start    time.Time `json:"start"`
+	End      time.Time `json:"end,omitzero"` // zero while it lasts
+	Reason   EndReason `json:"reason,omitempty"`
+}
+
+// SetEndReason sets what the history says of the next Unlock: EndSteppedDown or EndUnhealthy. Anything else is EndReleased.
+func (l *Lock) SetEndReason(reason EndReason) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.term.reason = reason
+}
+
+// historyEntry is the entry of one lease. A nil *historyEntry stands for none.
+type historyEntry struct{ atomic.Pointer[wire.Entry] }
+
+func newHistoryEntry(identity string) *historyEntry {
+	if identity == "" {
+		return nil
+	}
+	e := new(historyEntry)
+	e.Store(&wire.Entry{ID: strconv.FormatUint(rand.Uint64()>>24, 16), Start: time.Now().UnixMilli(), Identity: identity})
+	return e
+}
+
+func (e *historyEntry) String() string {
+	if e == nil {
+		return ""
+	}
+	return e.Load().String()
+}
+
+// noteEnd completes the entry of a term that has just ended. The caller holds Lock.mu.
+func (t *term) noteEnd() {
+	if t.lease.entry == nil {
+		return
+	}
+	reason := EndReleased
+	switch {
+	case t.state == lost && ReasonForLoss(t.endErr) == LossGone:
+		reason = EndGone
+	case t.state == lost:
+		reason = EndExpired
+	case t.reason == EndUnhealthy:
+		reason = EndUnhealthy
+	case t.reason == EndSteppedDown || t.request.made:
+		reason = EndSteppedDown
+	}
+	e := *t.lease.entry.Load()
+	e.Fence, e.End, e.Reason = t.fence, earlier(time.Now(), t.until.Time()).UnixMilli(), string(reason)
+	t.lease.entry.Store(&e)
+}
+
+// History returns the last terms of the lease at key that had WithIdentity, the oldest first: about 100, of the last 30 days.
+// counterKey may be "". If too few nodes answer, the error is ErrInconclusive.
+func (m *Manager) History(ctx context.Context, key, counterKey string) ([]Term, error) {
+	if err := m.checkReady(ctx); err != nil {
+		return nil, failed("read", key, err)
+	}
+	keys, now := m.NewWitness(key, counterKey, logr.Logger{}).keys, time.Now()
+	ph := m.broadcast(ctx, func(_ *peer, c *transport.Command) {
+		c.CallScript(wire.History, keys, "", now.UnixMilli(), wire.Milliseconds(wire.TimerKeep))
+		c.Retryable = true
+	})
+	var lists [][]wire.Entry
+	v := &ph.votes
+	err := ph.collect(ctx, ph.timeout, func(a answer) bool {
+		if entries := wire.ParseHistory(a.value); len(entries) > 0 {
+			lists = append(lists, entries)
+		}
+		v.Count(a.node, true, a.err)
+		return false // each node tells more
+	})
+	if err != nil {
+		return nil, failed("read", key, err)
+	}
+	if v.Close(ph.unanswered) != quorum.Granted {
+		return nil, v.error("read", key, ErrInconclusive)
+	}
+	return mergeHistories(lists, m.Quorum()-len(m.peers)+len(lists), now.Add(-wire.TimerKeep)), nil
+}
+
+// mergeHistories combines the entries of the nodes. One without its holder's end needs so many nodes: otherwise it was an attempt.
+func mergeHistories(lists [][]wire.Entry, needed int, oldest time.Time) []Term {
+	certainty := func(e wire.Entry) int { // a node that has lost the lease may be wrong about its end
+		return cmp.Or(map[EndReason]int{EndGone: 1, "": 2, EndExpired: 3}[EndReason(e.Reason)], 4)
+	}
+	byID := make(map[string][]wire.Entry)
+	for _, e := range slices.Concat(lists...) {
+		byID[e.ID] = append(byID[e.ID], e)
+	}
+	terms, counted := []Term{}, true
+	for _, copies := range byID {
+		e := slices.MaxFunc(copies, func(a, b wire.Entry) int {
+			return cmp.Or(cmp.Compare(certainty(a), certainty(b)), cmp.Compare(a.Fence, b.Fence), cmp.Compare(a.End, b.End))
+		})
+		t := Term{Epoch: e.Fence, Identity: e.Identity, Start: time.UnixMilli(e.Start), Reason: EndReason(e.Reason)}
+		if e.Reason != "" {
+			t.End = time.UnixMilli(max(e.End, e.Start))
+		}
+		if (len(copies) >= needed || certainty(e) == 4) && (t.End.IsZero() || t.End.After(oldest)) {
+			terms, counted = append(terms, t), counted && t.Epoch != 0
+		}
+	}
+	slices.SortFunc(terms, func(a, b Term) int {
+		if counted && a.Epoch != b.Epoch {
+			return cmp.Compare(a.Epoch, b.Epoch)
+		}
+		return a.Start.Compare(b.Start)
+	})
+	for i := range len(terms) - 1 {
+		if t := &terms[i]; t.End.IsZero() { // Redis has lost its end
+			t.End, t.Reason = terms[i+1].Start, EndGone
+		}
+	}
+	return terms
+}
