@@ -29,6 +29,13 @@ func (e *Elector) campaign(ctx context.Context, w *redlock.Watch) (*term, error)
 			err  error
 			q    *redlock.QuorumError
 		)
+		if recovered := e.health.Recovered(); recovered.Err() == nil {
+			e.observeUntil(ctx, w, recovered)
+			if recovered.Err() == nil {
+				return nil, unlessEnded(ctx, redlock.ErrClosed)
+			}
+			released = false
+		}
 		if !released {
 			held, wait, err = e.readHolder(ctx)
 		}
@@ -75,12 +82,7 @@ func (e *Elector) campaign(ctx context.Context, w *redlock.Watch) (*term, error)
 // waitUntilEligible observes the election without taking part in it: until the work of t has returned, even if ctx ends
 // earlier, and after StepDown for another RetryPeriod.
 func (e *Elector) waitUntilEligible(ctx context.Context, w *redlock.Watch, t *term) {
-	working, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(t.returned, cancel)()
-	if t.returned.Err() == nil {
-		e.observe(working, w)
-	}
+	e.observeUntil(ctx, w, t.returned)
 	<-t.returned.Done()
 	if redlock.ReasonForLoss(t.lock.Err()) == redlock.LossGone {
 		_ = t.lock.Unlock(ctx) // ends the lock delay
@@ -90,6 +92,16 @@ func (e *Elector) waitUntilEligible(ctx context.Context, w *redlock.Watch, t *te
 		pause, cancel := context.WithTimeout(ctx, e.cfg.RetryPeriod)
 		defer cancel()
 		e.observe(pause, w)
+	}
+}
+
+// observeUntil is observe that also ends with until.
+func (e *Elector) observeUntil(ctx context.Context, w *redlock.Watch, until context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(until, cancel)()
+	if until.Err() == nil {
+		e.observe(ctx, w)
 	}
 }
 
@@ -176,6 +188,7 @@ func (e *Elector) newLock(r rl.LeaderElectionRecord) *redlock.Lock {
 	every := max(c.RetryPeriod, time.Millisecond)
 	return e.candidate.NewLock(c.LeaseDuration, record.Encode(r, c.Advertise),
 		record.Timeout{After: c.RenewDeadline, Name: "RenewDeadline"},
+		redlock.WithIdentity(c.Identity),
 		redlock.WithAutoRenew(every),
 		redlock.WithRenewDeadline(min(max(c.RenewDeadline, every+1), c.Manager.Validity(c.LeaseDuration))),
 		redlock.WithRenewalTimer(e.metrics.ObserveRenewal))

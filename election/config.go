@@ -72,6 +72,16 @@ type Config struct {
 	// the highest one that this candidate has observed. With a Redlock Manager it needs QuorumFencing.
 	FenceFloor func(context.Context) (uint64, error)
 
+	// HealthCheck decides whether this candidate may lead. It is called every RetryPeriod, and has that long. A candidate stays out
+	// until it passes. A leader steps down with ErrUnhealthy after FailureThreshold failures in a row, by default 3. Optional.
+	HealthCheck      func(context.Context) error
+	FailureThreshold int
+
+	// StopTimeout is how long the work may take to return after its context has ended. Then Check fails, so that a liveness probe
+	// ends the process. The lease is never released under running work. By default there is no limit, and work that takes more
+	// than a LeaseDuration is logged.
+	StopTimeout time.Duration
+
 	// Logger receives changes of leader and problems (level 0), and details (level 1), with the keys "lease" and
 	// "identity". Defaults to no logs.
 	Logger logr.Logger
@@ -89,6 +99,10 @@ func (c Config) validate() error {
 		return invalid("Callbacks.OnStartedLeading", "nil", "it is required")
 	case c.Callbacks.OnStoppedLeading == nil:
 		return invalid("Callbacks.OnStoppedLeading", "nil", "it is required")
+	case c.FailureThreshold < 0:
+		return invalid("FailureThreshold", c.FailureThreshold, "it must not be negative")
+	case c.StopTimeout < 0:
+		return invalid("StopTimeout", c.StopTimeout, "it must not be negative")
 	case c.FenceFloor != nil && !c.hasEpochs():
 		return invalid("FenceFloor", "set", "with a Redlock Manager it needs QuorumFencing")
 	}

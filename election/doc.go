@@ -84,6 +84,7 @@
 //	redlock_leader_election_master_status             gauge: 1 while this candidate leads
 //	redlock_leader_election_epoch                     gauge: epoch of its term
 //	redlock_leader_election_validity_seconds          gauge: how long its lease is valid without another renewal
+//	redlock_leader_election_stopping_seconds          gauge: how long its work has been told to stop
 //	redlock_leader_election_transitions_total         counter: changes of leader that it has observed
 //	redlock_leader_election_renewal_duration_seconds  histogram
 //	redlock_leader_election_losses_total              counter, by reason:

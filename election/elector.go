@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +12,7 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/klog/v2"
 
+	"github.com/ndyakov/go-redlock/internal/health"
 	"github.com/ndyakov/go-redlock/internal/leadermetrics"
 	"github.com/ndyakov/go-redlock/internal/leadership"
 	"github.com/ndyakov/go-redlock/internal/record"
@@ -28,6 +27,9 @@ var (
 
 	// ErrSteppedDown says that StepDown or RequestStepDown was called. The lease is held until the work has returned.
 	ErrSteppedDown = errors.New("leader is stepping down")
+
+	// ErrUnhealthy says that Config.HealthCheck has failed too often. It is also ErrSteppedDown.
+	ErrUnhealthy = fmt.Errorf("%w: it is unhealthy", ErrSteppedDown)
 
 	// ErrStopping says that Run's context has ended. It wraps the cause of that context. The lease is held until the
 	// work has returned.
@@ -44,6 +46,7 @@ type Elector struct {
 	notifier  leaderNotifier
 	metrics   *leadermetrics.Metrics // nil without Config.Registerer
 
+	health  *health.Monitor // of the goroutine of Run
 	running atomic.Bool
 	term    atomic.Pointer[term]  // the latest of this candidate, which may have ended
 	failure atomic.Pointer[error] // of the last attempt
@@ -79,7 +82,7 @@ func New(cfg Config) (*Elector, error) {
 	}
 	e.candidate = record.NewCandidate(cfg.Manager, keys, cfg.hasEpochs(), cfg.FenceFloor, e.logger)
 	if cfg.Registerer != nil {
-		e.metrics = leadermetrics.New(e.lease, func() *redlock.Lock {
+		e.metrics = leadermetrics.New(e.lease, e.Stopping, func() *redlock.Lock {
 			if t := e.currentTerm(); t != nil {
 				return t.lock
 			}
@@ -122,6 +125,8 @@ func (e *Elector) run(ctx context.Context, loop func(*redlock.Watch) error) erro
 	defer e.metrics.Unregister(e.cfg.Registerer)
 	defer e.notifier.drain(e.cfg.RetryPeriod)
 
+	e.health = health.Start(ctx, health.Config{Check: e.cfg.HealthCheck, Period: e.cfg.RetryPeriod, Threshold: e.cfg.FailureThreshold, Logger: e.logger})
+	defer e.health.Stop()
 	w := e.cfg.Manager.Watch(e.candidate.Keys.Lease)
 	defer w.Close()
 	w.Poll, w.Metadata = pollEvery(e.cfg.RetryPeriod), true // the metadata contains what the leader advertises
@@ -192,24 +197,4 @@ func (e *Elector) Leader() (identity string, epoch uint64) {
 		return "", 0
 	}
 	return o.leader.Identity, o.leader.Epoch
-}
-
-// Name returns the name of the health check: leaderElection-namespace-name.
-func (e *Elector) Name() string {
-	return strings.Join(strings.FieldsFunc("leaderElection/"+e.lease, func(r rune) bool { return r == '/' }), "-")
-}
-
-// Check is a health check (k8s.io/apiserver's HealthChecker, controller-runtime's healthz.Checker). It fails when a term
-// was lost and OnStartedLeading has not returned a LeaseDuration later: the process works without the lease, and cannot
-// lead again. Followers are healthy, even while they cannot reach Redis.
-func (e *Elector) Check(*http.Request) error {
-	t := e.term.Load()
-	if t == nil || t.returned.Err() != nil {
-		return nil
-	}
-	if ended := t.endedAt.Load(); ended != nil && time.Since(*ended) > e.cfg.LeaseDuration {
-		return fmt.Errorf("election %s: leadership ended %v ago, and OnStartedLeading has not returned",
-			e.lease, time.Since(*ended).Round(time.Millisecond))
-	}
-	return nil
 }

@@ -41,7 +41,7 @@ func Lead(ctx context.Context, cfg Config, fn func(ctx context.Context) error) e
 		case !e.IsLeader(): // also if the lease was lost after fn had been told to stop
 			result = errors.Join(result, ErrLost)
 		case errors.Is(context.Cause(term), ErrSteppedDown):
-			result = errors.Join(result, ErrSteppedDown)
+			result = errors.Join(result, context.Cause(term))
 		}
 	}
 	cfg.ReleaseOnCancel = true

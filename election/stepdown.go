@@ -46,6 +46,13 @@ func (e *Elector) StepDown(ctx context.Context) error {
 // ErrNoLeader when nobody leads; redlock.ErrBareLease when the holder of the lease cannot be asked; and
 // redlock.ErrInconclusive when too few nodes answered: then the leader may or may not receive the request. It can be repeated.
 func RequestStepDown(ctx context.Context, m *redlock.Manager, namespace, name string) error {
+	return RequestHandover(ctx, m, namespace, name, "")
+}
+
+// RequestHandover is RequestStepDown in favour of a candidate: successor is its identity, or the part before a "_", such as its
+// host. If it does not come within 0.3 LeaseDurations of the release, about two RetryPeriods, anybody may lead. Use Watch to learn
+// who does. All candidates need the rights for the lock delay.
+func RequestHandover(ctx context.Context, m *redlock.Manager, namespace, name, successor string) error {
 	if m == nil {
 		return errors.New("election: RequestStepDown needs a Manager, and it is nil")
 	}
@@ -53,7 +60,7 @@ func RequestStepDown(ctx context.Context, m *redlock.Manager, namespace, name st
 	if err != nil {
 		return fmt.Errorf("election: %w", err)
 	}
-	err = m.RequestRelease(ctx, keys.Lease)
+	err = m.RequestHandover(ctx, keys.Lease, successor)
 	if errors.Is(err, redlock.ErrNotHeld) {
 		err = ErrNoLeader
 	}

@@ -33,6 +33,7 @@ type term struct {
 
 	steppedDown atomic.Bool // StepDown was called, perhaps after ctx had ended for another reason
 
+	toldAt  atomic.Pointer[time.Time] // when the work was told to stop; nil before
 	endedAt atomic.Pointer[time.Time] // when IsLeader became false; nil before
 	done    chan struct{}             // closed when the lease is lost or released; the work may still run after a loss
 	err     error                     // why the term did not end in an orderly way; valid after done is closed
@@ -95,20 +96,21 @@ func (e *Elector) lead(ctx context.Context, t *term, work func(context.Context))
 	go t.work(work)
 
 	// 1. Wait for a reason to stop, and tell the work.
+	unhealthy := e.health.Unhealthy()
 	select {
 	case <-t.lock.Lost():
 		t.cancel(ErrLost)
 	case <-t.ctx.Done(): // StepDown
+	case <-unhealthy.Done():
+		t.steppedDown.Store(true)
+		t.cancel(fmt.Errorf("%w: %w", ErrUnhealthy, context.Cause(unhealthy)))
 	case <-t.lock.ReleaseRequested(): // RequestStepDown
 		t.cancel(ErrSteppedDown)
 	case <-ctx.Done():
 		t.cancel(fmt.Errorf("%w: %w", ErrStopping, context.Cause(ctx)))
 	}
 	// 2. Keep the lease until the work has returned, if possible: nobody else may lead before.
-	select {
-	case <-t.lock.Lost():
-	case <-t.returned.Done():
-	}
+	e.awaitWork(t)
 	lost := !t.lock.Held()
 
 	// 3. Stop leading, then give up the lease.
@@ -147,6 +149,11 @@ func (e *Elector) endReleased(ctx context.Context, t *term) error {
 	if !e.cfg.ReleaseOnCancel && !t.askedToStepDown() {
 		e.logger.Info("Stopped leading: the lease is left to expire", "epoch", t.epoch, "reason", cause.Error())
 		return nil
+	}
+	if errors.Is(cause, ErrUnhealthy) {
+		t.lock.SetEndReason(redlock.EndUnhealthy)
+	} else if errors.Is(cause, ErrSteppedDown) {
+		t.lock.SetEndReason(redlock.EndSteppedDown)
 	}
 	err := t.lock.Unlock(ctx)
 	if errors.Is(err, redlock.ErrLockLost) || errors.Is(err, redlock.ErrClosed) {

@@ -1,6 +1,7 @@
 package shards
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -20,17 +21,18 @@ func (s *session) campaign() {
 	}
 	s.forgetRefusals()
 	s.excuseDelays()
+	passing := s.health.Recovered().Err() != nil
 	for shard, c := range s.candidates {
 		switch {
 		case s.mayLead(shard):
-			if !c.isRunning() {
+			if !c.isRunning() && passing {
 				c.begin(s.ctx)
-			} else if s.cannotAcquire(shard, c) {
+			} else if c.isRunning() && s.cannotAcquire(shard, c) {
 				s.refusals.note(shard)
 			}
 		case !c.isRunning() || c.isMoving():
-		case s.cause != nil:
-			c.end(s.cause)
+		case s.cause != nil || s.unfit != nil:
+			c.end(cmp.Or(s.cause, s.unfit))
 		case !c.isLeading() || !s.admitted:
 			c.end(ErrReassigned)
 		case s.view.wanted[shard] && handovers < maxMoving:
@@ -44,7 +46,7 @@ func (s *session) campaign() {
 // mayLead reports whether this member may lead the shard: it is assigned to this member, or nobody has led it for two RetryPeriods
 // and it has not failed here. The assigned member may have died and still be listed.
 func (s *session) mayLead(shard int) bool {
-	if s.cause != nil || !s.admitted || s.isEarly() {
+	if s.cause != nil || s.unfit != nil || !s.admitted || s.isEarly() {
 		return false
 	}
 	return s.view.isAssigned(shard) || s.isOpen(shard) && !s.failures.has(shard)

@@ -127,7 +127,7 @@ func (c *candidate) onAssigned(ctx context.Context) {
 
 // stopped is OnStoppedLeading of the election.
 func (c *candidate) stopped() {
-	if ctx := <-c.assigned; errors.Is(context.Cause(ctx), election.ErrSteppedDown) {
+	if ctx := <-c.assigned; errors.Is(context.Cause(ctx), election.ErrSteppedDown) && !errors.Is(context.Cause(ctx), election.ErrUnhealthy) {
 		c.m.failures.note(c.shard) // somebody wants another member to lead it
 	}
 	if c.m.cfg.OnRevoked != nil {

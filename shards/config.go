@@ -60,6 +60,12 @@ type Config struct {
 	// return the highest epoch of all objects, whatever the shard: see Shards.
 	FenceFloor func(ctx context.Context, shard int) (uint64, error)
 
+	// HealthCheck, FailureThreshold and StopTimeout are those of election.Config, for the whole member: one that is unhealthy hands
+	// over all its shards, and takes none until the check passes.
+	HealthCheck      func(context.Context) error
+	FailureThreshold int
+	StopTimeout      time.Duration
+
 	// Logger gets losses, failures, and waits for members with another number of shards at level 0, every assigned shard at
 	// level 1, and events of the elections at level 2. Every line has the keys "group" and "identity". Default: no logs.
 	Logger logr.Logger
@@ -99,16 +105,18 @@ func (c Config) validate() error {
 // election returns the configuration of the election of one shard, without the functions that it calls.
 func (c Config) election(shard int) election.Config {
 	e := election.Config{
-		Manager:         c.Manager,
-		Namespace:       c.Namespace,
-		Name:            fmt.Sprintf("%s/%d", c.Name, shard),
-		Identity:        c.Identity,
-		LeaseDuration:   c.LeaseDuration,
-		RenewDeadline:   c.RenewDeadline,
-		RetryPeriod:     c.RetryPeriod,
-		Callbacks:       leaderelection.LeaderCallbacks{},
-		ReleaseOnCancel: true,
-		QuorumFencing:   c.QuorumFencing,
+		Manager:          c.Manager,
+		Namespace:        c.Namespace,
+		Name:             fmt.Sprintf("%s/%d", c.Name, shard),
+		Identity:         c.Identity,
+		LeaseDuration:    c.LeaseDuration,
+		RenewDeadline:    c.RenewDeadline,
+		RetryPeriod:      c.RetryPeriod,
+		Callbacks:        leaderelection.LeaderCallbacks{},
+		FailureThreshold: c.FailureThreshold,
+		StopTimeout:      c.StopTimeout,
+		ReleaseOnCancel:  true,
+		QuorumFencing:    c.QuorumFencing,
 	}
 	if details := c.Logger.V(2); details.Enabled() { // an election logs every failure, and there are many
 		e.Logger = details

@@ -72,6 +72,7 @@ func TestMetrics(t *testing.T) {
 			}
 			want := map[string]float64{
 				"redlock_shards_owned": owned, "redlock_shards_wanted": wanted, "redlock_shards_unled": unled, "redlock_shards_moves_total": moves,
+				"redlock_shards_stopping_seconds": 0,
 			}
 			if !maps.Equal(got, want) {
 				t.Errorf("the metrics are %v, want %v", got, want)

@@ -66,10 +66,5 @@
 //	redlock_shards_wanted       gauge: shards that are assigned to it
 //	redlock_shards_unled        gauge: shards without a known leader
 //	redlock_shards_moves_total  counter: shards that it has handed over because they were reassigned
-//
-// This alert fires if a shard has no leader:
-//
-//   - alert: ShardsWithoutLeader
-//     expr: min by (name) (redlock_shards_unled) > 0
-//     for: 1m
+//	redlock_shards_stopping_seconds  gauge: how long Work has been told to stop
 package shards

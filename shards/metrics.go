@@ -27,6 +27,8 @@ func newMetrics(m *Member) *metrics {
 			m.countAssigned),
 		gauge("unled", "Shards that nobody leads, as far as this member knows. 'name' is the group.",
 			m.countUnled),
+		gauge("stopping_seconds", "Longest time since Work was told to stop, while it has not returned. 'name' is the group.",
+			func() int { _, d := m.slowestToStop(); return int(d.Seconds()) }),
 	}}
 }
 

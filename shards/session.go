@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/health"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -27,6 +28,10 @@ type session struct {
 	failing    bool        // the last announcement failed
 	refusals   *failures   // shards whose leases this member could not acquire
 
+	health *health.Monitor
+	unfit  error // why this member stays out, or nil
+	stuck  bool  // Work that does not stop was logged
+
 	ctx   context.Context // of announcements; it does not end once the member leaves
 	cause error           // why the member leaves, or nil
 	err   error           // what Run returns
@@ -44,6 +49,7 @@ func newSession(m *Member) *session {
 // run refreshes the session every RetryPeriod, and after every alert, until ctx has ended and all shards are released.
 func (s *session) run(ctx context.Context) error {
 	s.ctx = ctx
+	defer s.startHealthCheck(ctx)()
 	alerts, stop := s.listen()
 	defer stop()
 	stopping := ctx.Done()
@@ -100,6 +106,7 @@ func (s *session) leave(cause error) {
 // refresh announces this member, reads the entries of the others, and campaigns for the assigned shards. It returns the time until the
 // next refresh.
 func (s *session) refresh() time.Duration {
+	s.checkHealth()
 	for again := true; again; {
 		if err := s.announce(); err != nil {
 			return jittered(s.cfg.RetryPeriod / 8)
@@ -118,7 +125,7 @@ func (s *session) refresh() time.Duration {
 // announce updates the entry of this member, reads those of the others, and assigns the shards.
 func (s *session) announce() error {
 	e := s.describe()
-	alert := s.hasRequest(e) || e.Leaving && !s.announced.Leaving || e.Leaving && !s.isRunning()
+	alert := s.hasRequest(e) || e.Leaving && !s.announced.Leaving || s.cause != nil && !s.isRunning()
 	members, err := s.membership.Announce(s.ctx, e.encode(), s.cfg.LeaseDuration, alert)
 	s.report(err)
 	if err != nil {
@@ -153,7 +160,7 @@ func (s *session) announce() error {
 // would belong to two shards. If two such members start at once, the second to announce itself waits.
 func (s *session) admit(announced entry) {
 	others := s.cache.withOtherShards(s.cfg.Shards)
-	if s.admitted && slices.ContainsFunc(others, announced.yieldsTo) {
+	if s.unfit != nil && !s.isRunning() || slices.ContainsFunc(others, announced.yieldsTo) {
 		s.admitted = false
 	}
 	switch {
@@ -174,7 +181,7 @@ func (s *session) admit(announced entry) {
 
 // describe returns the current entry of this member.
 func (s *session) describe() entry {
-	e := entry{Identity: s.cfg.Identity, Shards: s.cfg.Shards, Leaving: s.cause != nil, Waiting: s.waiting}
+	e := entry{Identity: s.cfg.Identity, Shards: s.cfg.Shards, Leaving: s.cause != nil || s.unfit != nil, Waiting: s.waiting}
 	mayRequest := !s.failures.has(anyShard) && !s.refusals.has(anyShard)
 	for shard, c := range s.candidates {
 		if s.failures.has(shard) || s.refusals.has(shard) {

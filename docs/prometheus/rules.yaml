@@ -81,3 +81,10 @@ groups:
         for: 2m
         annotations:
           summary: "{{ $labels.name }}: no replica can run the job"
+
+  - name: work
+    rules:
+      - alert: WorkDoesNotStop
+        expr: max by (name) (redlock_leader_election_stopping_seconds > 60 or redlock_shards_stopping_seconds > 60)
+        annotations:
+          summary: "{{ $labels.name }}: work that was told to stop still runs"

@@ -199,3 +199,16 @@ tests:
         exp_alerts:
           - exp_labels: { name: ns/a }
             exp_annotations: { summary: "ns/a: no replica can run the job" }
+
+  - name: work that was told to stop still runs
+    interval: 15s
+    input_series:
+      - series: redlock_leader_election_stopping_seconds{name="ns/a",instance="1"}
+        values: 0x20 0+15x40
+    alert_rule_test:
+      - { alertname: WorkDoesNotStop, eval_time: 4m }
+      - alertname: WorkDoesNotStop
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { name: ns/a }
+            exp_annotations: { summary: "ns/a: work that was told to stop still runs" }

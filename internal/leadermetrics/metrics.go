@@ -19,8 +19,9 @@ type Metrics struct {
 
 const subsystem = "redlock_leader_election"
 
-// New returns the metrics of an election. leading returns the Lock of the current term, or nil. Gauges are computed when they are collected.
-func New(election string, leading func() *redlock.Lock) *Metrics {
+// New returns the metrics of an election. stopping may be nil.
+// leading returns the Lock of the current term, or nil. Gauges are computed when they are collected.
+func New(election string, stopping func() time.Duration, leading func() *redlock.Lock) *Metrics {
 	labels := prometheus.Labels{"name": election}
 	gauge := func(name, help string, value func(*redlock.Lock) float64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
@@ -62,6 +63,12 @@ func New(election string, leading func() *redlock.Lock) *Metrics {
 		gauge("validity_seconds", "Time for which this candidate's lease can be relied on if it is not renewed, 0 without one. 'name' is the election.",
 			func(t *redlock.Lock) float64 { return max(0, time.Until(t.ValidUntil()).Seconds()) }),
 		m.transitions, m.renewals, m.losses,
+	}
+	if stopping != nil {
+		m.all = append(m.all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Subsystem: subsystem, Name: "stopping_seconds", ConstLabels: labels,
+			Help: "Time since the work was told to stop, while it has not returned. 'name' is the election.",
+		}, func() float64 { return stopping().Seconds() }))
 	}
 	return m
 }

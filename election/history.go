@@ -1,0 +1,26 @@
+package election
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// Term is a term in the history of an election.
+type Term = redlock.Term
+
+// History returns the last terms of an election, the oldest first: about 100, of the last 30 days. It lacks those of candidates
+// with redlock.Config.NoHistory, or without the right to the key {namespace/name}:history.
+func History(ctx context.Context, m *redlock.Manager, namespace, name string) ([]Term, error) {
+	if m == nil {
+		return nil, errors.New("election: History needs a Manager, and it is nil")
+	}
+	keys, err := record.NewKeys(namespace, name)
+	if err != nil {
+		return nil, fmt.Errorf("election: %w", err)
+	}
+	return m.History(ctx, keys.Lease, keys.Epoch)
+}

@@ -1,0 +1,49 @@
+package shards
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/health"
+)
+
+// startHealthCheck starts Config.HealthCheck, and waits for its first result.
+func (s *session) startHealthCheck(ctx context.Context) (stop func()) {
+	s.health = health.Start(ctx, health.Config{Check: s.cfg.HealthCheck, Period: s.cfg.RetryPeriod, Threshold: s.cfg.FailureThreshold, Logger: s.logger})
+	select {
+	case <-s.health.Recovered().Done():
+	case <-ctx.Done():
+	case <-time.After(s.cfg.RetryPeriod):
+		s.unfit = election.ErrUnhealthy
+	}
+	return s.health.Stop
+}
+
+// checkHealth acts on the results of the health check, and logs Work that does not stop.
+func (s *session) checkHealth() {
+	if why := context.Cause(s.health.Unhealthy()); why != nil {
+		s.unfit = fmt.Errorf("%w: %w", election.ErrUnhealthy, why)
+		s.campaign()
+	} else if s.health.Recovered().Err() != nil {
+		s.unfit = nil
+	}
+	shard, d := s.slowestToStop()
+	stuck := d > cmp.Or(s.cfg.StopTimeout, s.cfg.LeaseDuration)
+	if stuck && !s.stuck {
+		s.logger.Error(nil, "Work has not stopped; its shard cannot move until it has, or this process ends", "shard", shard)
+	}
+	s.stuck = stuck
+}
+
+// slowestToStop returns the shard whose Work has been told to stop for the longest time.
+func (m *Member) slowestToStop() (shard int, longest time.Duration) {
+	for _, c := range m.candidates {
+		if d := c.elector.Stopping(); d > longest {
+			shard, longest = c.shard, d
+		}
+	}
+	return shard, longest
+}
