@@ -24,10 +24,7 @@ func (g *globals) completeName(cmd *cobra.Command, args []string, _ string) (nam
 	}
 	defer c.Close()
 	for _, n := range c.Nodes {
-		_ = scan.Elections(ctx, n.Client, g.namespace, func(name string) bool { // some names are better than none
-			names = append(names, name)
-			return len(names) < maxElections
-		})
+		_ = scan.Find(ctx, n.Client, g.namespace, func(found scan.Name, _ scan.Kind) { names = append(names, found.Name) }) // some are better than none
 	}
 	slices.Sort(names)
 	return slices.Compact(names), cobra.ShellCompDirectiveNoFileComp

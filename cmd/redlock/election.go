@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -15,17 +16,19 @@ import (
 
 // electionStatus is the state of an election in Redis. Its JSON names are part of the command's interface.
 type electionStatus struct {
-	Namespace      string        `json:"namespace"`
-	Name           string        `json:"name"`
-	Identity       string        `json:"identity"`               // "" when nobody leads
-	Epoch          uint64        `json:"epoch"`                  // of the latest term; 0 without epochs
-	Since          *time.Time    `json:"since,omitempty"`        // by the leader's clock
-	Lease          seconds       `json:"leaseSeconds,omitempty"` // after a renewal
-	Left           seconds       `json:"leftSeconds,omitempty"`  // until the lease ends if it is not renewed
-	RenewalsMissed int           `json:"renewalsMissed"`         // estimated: see renewalsMissed
-	Advertised     string        `json:"advertised,omitempty"`   // by the leader
-	Nodes          []leaseOnNode `json:"nodes,omitempty"`        // if there are several
-	LastRun        *runs.Summary `json:"lastRun,omitempty"`      // of a job
+	Namespace      string           `json:"namespace"`
+	Name           string           `json:"name"`
+	Identity       string           `json:"identity"`               // "" when nobody leads
+	Epoch          uint64           `json:"epoch"`                  // of the latest term; 0 without epochs
+	Since          *time.Time       `json:"since,omitempty"`        // by the leader's clock
+	Lease          seconds          `json:"leaseSeconds,omitempty"` // after a renewal
+	Left           seconds          `json:"leftSeconds,omitempty"`  // until the lease ends if it is not renewed
+	RenewalsMissed int              `json:"renewalsMissed"`         // estimated: see renewalsMissed
+	Advertised     string           `json:"advertised,omitempty"`   // by the leader
+	Nodes          []leaseOnNode    `json:"nodes,omitempty"`        // if there are several
+	LastRun        *runs.Summary    `json:"lastRun,omitempty"`      // of a job
+	Group          *scan.Members    `json:"group,omitempty"`        // of shards
+	Shards         []electionStatus `json:"shards,omitempty"`
 }
 
 // leaseOnNode is the state of the lease on one node.

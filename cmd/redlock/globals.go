@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
+	"time"
 
 	"github.com/go-logr/logr"
 	"github.com/spf13/cobra"
@@ -51,6 +53,9 @@ func (g *globals) prepare(cmd *cobra.Command, _ []string) error {
 			return fmt.Errorf("--config is %q: %w", g.config, err)
 		}
 	}
+	if err := cmp.Or(checkName("--namespace or REDLOCK_NAMESPACE", g.namespace), checkValues(cmd.Flags())); err != nil {
+		return err
+	}
 	if err := g.setLogLevel(g.logLevel); err != nil {
 		return err
 	}
@@ -89,4 +94,9 @@ func (g *globals) setLogLevel(name string) error {
 	}
 	g.level.Set(level)
 	return nil
+}
+
+// warn logs a warning at any log level.
+func (g *globals) warn(text string) {
+	_ = logr.ToSlogHandler(g.log).Handle(context.Background(), slog.NewRecord(time.Now(), slog.LevelWarn, text, 0))
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -32,11 +33,15 @@ func (o *output) validate() error {
 func (o *output) write(w io.Writer, v any, table func(w io.Writer, wide bool)) error {
 	switch o.format {
 	case "json":
-		e := json.NewEncoder(w)
+		e := json.NewEncoder(escaping{w})
 		e.SetIndent("", "  ")
 		return e.Encode(v)
 	case "yaml":
-		text, err := yaml.Marshal(v)
+		var object bytes.Buffer
+		if err := json.NewEncoder(escaping{&object}).Encode(v); err != nil {
+			return err
+		}
+		text, err := yaml.JSONToYAML(object.Bytes())
 		if err == nil {
 			_, err = w.Write(text)
 		}
@@ -61,4 +66,20 @@ func line(cells ...any) string {
 		}, fmt.Sprint(c))
 	}
 	return strings.Join(texts, "\t") + "\n"
+}
+
+// escaping writes JSON with escapes for the characters that would control a terminal, or that a YAML parser refuses.
+type escaping struct{ io.Writer }
+
+func (e escaping) Write(text []byte) (int, error) {
+	var b bytes.Buffer
+	for _, r := range string(text) {
+		if r >= 0x7f && r <= 0xffff && !unicode.IsPrint(r) {
+			fmt.Fprintf(&b, `\u%04x`, r)
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	_, err := b.WriteTo(e.Writer)
+	return len(text), err
 }

@@ -52,7 +52,7 @@ func newRootCommand(g *globals) *cobra.Command {
 	completeFlag(root, "log-format", "text", "json")
 	root.AddCommand(
 		newRunCommand(g), newSidecarCommand(g), newUICommand(g),
-		newStatusCommand(g), newWatchCommand(g), newStepDownCommand(g), newEpochCommand(g), newDoctorCommand(g),
+		newStatusCommand(g), newWatchCommand(g), newHistoryCommand(g), newStepDownCommand(g), newEpochCommand(g), newDoctorCommand(g),
 		newManCommand(),
 	)
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", ".FlagUsagesWrapped 100") + exitCodes)

@@ -44,6 +44,7 @@ type runOptions struct {
 	once, noWait  bool
 	within, wait  time.Duration
 	identity      string
+	healthURL     string
 	leaseDuration time.Duration
 	grace         time.Duration
 }
@@ -63,6 +64,9 @@ func newRunCommand(g *globals) *cobra.Command {
   # only if no other machine runs it
   redlock run migrate --no-wait -- ./migrate.sh || echo "exit code $?"`,
 		Args: func(cmd *cobra.Command, args []string) error {
+			if err := checkValues(cmd.Flags()); err != nil {
+				return err
+			}
 			if cmd.ArgsLenAtDash() != 1 || len(args) < 2 {
 				return errors.New("give a name, two dashes and the command: redlock run NAME -- COMMAND")
 			}
@@ -94,6 +98,7 @@ func newRunCommand(g *globals) *cobra.Command {
 	f.BoolVar(&o.noWait, "no-wait", false, "run the command once, or exit with 75 if another machine leads")
 	f.StringVar(&o.identity, "identity", "", "name of this machine in the election (default: its host name and random letters)")
 	f.DurationVar(&o.leaseDuration, "lease-duration", 15*time.Second, "time until another machine takes over from one that has died")
+	f.StringVar(&o.healthURL, "health-url", "", healthUsage)
 	f.DurationVar(&o.grace, "grace", 30*time.Second, "time from SIGTERM to SIGKILL after redlock step-down")
 	return cmd
 }

@@ -23,7 +23,6 @@ import (
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/boottime"
 	"github.com/ndyakov/go-redlock/internal/names"
-	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
@@ -59,9 +58,13 @@ type runner struct {
 func run(ctx context.Context, g *globals, o runOptions, name string, args []string) (err error) {
 	defer catchHangUps()()
 	r := &runner{runOptions: o, g: g, args: args, started: boottime.Now()}
-	keys, err := record.NewKeys(g.namespace, name)
+	keys, err := g.candidateKeys(name)
 	if err != nil {
-		return usageError(err)
+		return err
+	}
+	check, err := healthCheck(o.healthURL)
+	if err != nil {
+		return err
 	}
 	r.lastRunKey = keys.LastRun
 	if r.lease = name; g.namespace != "" {
@@ -81,6 +84,7 @@ func run(ctx context.Context, g *globals, o runOptions, name string, args []stri
 		RenewDeadline:   r.leaseDuration - time.Millisecond, // the watchdog ends the command before
 		RetryPeriod:     r.leaseDuration * 2 / 15,           // as in client-go
 		ReleaseOnCancel: true,
+		HealthCheck:     check,
 		QuorumFencing:   true,
 		Logger:          g.log,
 		Callbacks: leaderelection.LeaderCallbacks{

@@ -14,7 +14,6 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/sidecar"
 	"github.com/ndyakov/go-redlock/internal/leadership"
-	"github.com/ndyakov/go-redlock/internal/record"
 )
 
 const sidecarHelp = `Take part in an election for the other containers of a Pod, and tell them over HTTP when they lead.
@@ -25,7 +24,7 @@ const sidecarHelp = `Take part in an election for the other containers of a Pod,
   POST /done       report that the work has ended, so that the lease can be released
   POST /step-down  let another candidate lead
   GET  /healthz    200 while the sidecar works
-  GET  /readyz     200 while it can read the lease in Redis
+  GET  /readyz     200 while Redis would grant it the lease
   GET  /metrics    for Prometheus
 
 Read /events: begin the work at the event "leading", and end it at "stopping" or "following". After
@@ -35,6 +34,8 @@ most.
 Also end the work when the stream ends, or sends nothing for --renew-deadline. The sidecar may then have
 been killed or frozen, and another candidate may lead soon.
 
+When the last reader has stayed away for --renew-deadline, the sidecar steps down until one returns.
+
 --label-pod KEY labels the Pod with KEY=NAME while it leads, so that a Service can select it. It needs
 the rights to list and patch Pods. POD_NAME and POD_NAMESPACE name the Pod; the defaults are the host
 name and the namespace of the ServiceAccount.
@@ -43,7 +44,7 @@ Whatever --listen says, POST requests are accepted only over the loopback interf
 kept only for readers that use it.`
 
 func newSidecarCommand(g *globals) *cobra.Command {
-	var listen, label string
+	var listen, label, healthURL string
 	cfg := sidecar.Config{}
 	e := &cfg.Election
 	cmd := &cobra.Command{
@@ -64,9 +65,12 @@ func newSidecarCommand(g *globals) *cobra.Command {
 					return usageError(fmt.Errorf("--label-pod: %w", err))
 				}
 			}
-			keys, err := record.NewKeys(g.namespace, args[0])
+			keys, err := g.candidateKeys(args[0])
 			if err != nil {
-				return usageError(err)
+				return err
+			}
+			if e.HealthCheck, err = healthCheck(healthURL); err != nil {
+				return err
 			}
 			c, err := g.redis.OpenWithoutPing(g.log) // until Redis can be reached, the sidecar reports that nobody leads
 			if err != nil {
@@ -108,6 +112,8 @@ func newSidecarCommand(g *globals) *cobra.Command {
 	flags.DurationVar(&e.RenewDeadline, "renew-deadline", 0, "how long a leader that cannot renew the lease continues (default 10s, or less for a short lease)")
 	flags.DurationVar(&e.RetryPeriod, "retry-period", 0, "time between two renewals (default 2s, or less for a short lease)")
 	flags.DurationVar(&cfg.DoneTimeout, "done-timeout", 20*time.Second, "how long a leader that stops waits for its work to end")
+	flags.StringVar(&healthURL, "health-url", "", healthUsage)
+	flags.BoolVar(&cfg.RequireReader, "require-reader", false, "stay out of the election until a program on this machine reads /events")
 	flags.StringVar(&label, "label-pod", "", "`key` of a label for this Pod while it leads; its value is the name of the election")
 	return cmd
 }

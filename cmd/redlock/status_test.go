@@ -55,7 +55,7 @@ func TestStatusShowsTheLeaderInEveryFormat(t *testing.T) {
 		t.Errorf("the wide table is\n%s", table)
 	}
 	resign()
-	if table := succeed(t, args...); !strings.Contains(table, name+"  -       1\n") {
+	if table := succeed(t, args...); !strings.Contains(table, name+"  -       1      -      -     -\n") {
 		t.Errorf("when nobody leads the table is\n%s", table)
 	}
 }
@@ -78,7 +78,7 @@ func TestStatusListsTheElectionsOfANamespace(t *testing.T) {
 	r, err := g.openReader(t.Context())
 	check(t, err)
 	defer r.close()
-	if list, complete, err := r.list(t.Context(), "ns", 0); len(list) != 0 || complete || err != nil {
+	if list, complete, err := r.find(t.Context(), "ns", 0); len(list) != 0 || complete || err != nil {
 		t.Errorf("without time to scan: %v, complete %v, %v", list, complete, err)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,6 +18,7 @@ const successorWait = 2 * time.Second
 
 func newStepDownCommand(g *globals) *cobra.Command {
 	var patience time.Duration
+	var to string
 	cmd := &cobra.Command{
 		Use:   "step-down NAME",
 		Short: "Ask the leader to step down, and wait until it has",
@@ -28,10 +30,14 @@ command of redlock run gets SIGTERM, and SIGKILL after --grace.
 
 The Redis user must be allowed to write the lease.`,
 		Example: `  redlock step-down nightly
+  redlock step-down nightly --to web-3
   redlock step-down billing -n prod --wait 5m`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completeName,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := checkName("--to", to); err != nil {
+				return usageError(err)
+			}
 			r, err := g.openReader(cmd.Context())
 			if err != nil {
 				return err
@@ -41,7 +47,16 @@ The Redis user must be allowed to write the lease.`,
 			if err != nil {
 				return err
 			}
-			switch err := election.RequestStepDown(cmd.Context(), r.Manager, g.namespace, args[0]); {
+			isWanted := func(identity string) bool { return to != "" && strings.HasPrefix(identity+"_", to+"_") }
+			if isWanted(leader.Identity) {
+				fmt.Fprint(cmd.OutOrStdout(), line(leader.Identity+" leads already"))
+				return nil
+			}
+			vacancy := successorWait
+			if to != "" {
+				vacancy += time.Duration(leader.Lease) * 2 / 3 // the reservation, and the next attempt of others
+			}
+			switch err := election.RequestHandover(cmd.Context(), r.Manager, g.namespace, args[0], to); {
 			case errors.Is(err, redlock.ErrBareLease):
 				return exitError{err, exitNoElection}
 			case err != nil:
@@ -49,7 +64,7 @@ The Redis user must be allowed to write the lease.`,
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), patience)
 			defer cancel()
-			next, err := awaitHandover(ctx, election.Watch(ctx, r.Manager, g.namespace, args[0]), leader)
+			next, err := awaitHandover(ctx, election.Watch(ctx, r.Manager, g.namespace, args[0]), leader, vacancy)
 			if errors.Is(err, context.DeadlineExceeded) {
 				return fmt.Errorf("%s still leads after %v: its work has not ended, or its version cannot be asked to step down", leader.Identity, patience)
 			}
@@ -61,16 +76,20 @@ The Redis user must be allowed to write the lease.`,
 			} else {
 				fmt.Fprint(cmd.OutOrStdout(), line(fmt.Sprintf("%s has stepped down; %s leads, epoch %d", leader.Identity, next.Identity, next.Epoch)))
 			}
+			if to != "" && !isWanted(next.Identity) {
+				return fmt.Errorf("--to is %q, and no such candidate has come in time, so anybody could lead: check that it runs and is healthy", to)
+			}
 			return nil
 		},
 	}
+	cmd.Flags().StringVar(&to, "to", "", "`host` or identity of the next leader; if it does not come within about two retry periods, anybody may lead")
 	cmd.Flags().DurationVar(&patience, "wait", time.Minute, "how long to wait for the leader's work to end")
 	return cmd
 }
 
-// awaitHandover returns the next leader after old, or a zero Leader if nobody leads for successorWait. It returns the error of
+// awaitHandover returns the next leader after old, or a zero Leader if nobody leads for vacancy. It returns the error of
 // ctx if that ends first.
-func awaitHandover(ctx context.Context, changes <-chan election.Leader, old electionStatus) (next election.Leader, err error) {
+func awaitHandover(ctx context.Context, changes <-chan election.Leader, old electionStatus, vacancy time.Duration) (next election.Leader, err error) {
 	var vacant <-chan time.Time
 	for {
 		select {
@@ -81,7 +100,7 @@ func awaitHandover(ctx context.Context, changes <-chan election.Leader, old elec
 			case !ok:
 				return next, nil
 			case l.Identity == "" && vacant == nil:
-				vacant = time.After(successorWait)
+				vacant = time.After(vacancy)
 			case l.Identity != "" && (vacant != nil || l.Epoch != old.Epoch || l.Identity != old.Identity):
 				return l, nil
 			}

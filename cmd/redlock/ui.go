@@ -11,11 +11,12 @@ import (
 
 func newUICommand(g *globals) *cobra.Command {
 	var listen string
+	var all bool
 	cmd := &cobra.Command{
 		Use:   "ui [NAME...]",
 		Short: "Show the elections of a namespace on a web page",
 		Long: `Show the elections of a namespace on a web page: the leader, its epoch, the remaining time of the lease,
-and all terms since the command was started. The page updates itself, and changes nothing in Redis.
+and the last terms. The page updates itself, and changes nothing. Without a viewer, Redis gets no commands.
 
 Without a NAME it shows all elections that have had a leader. For this the Redis user needs the right to
 SCAN. The command scans all keys of the server repeatedly, for at most a twentieth of the time.
@@ -30,7 +31,7 @@ web sites cannot read the page. It has no login: use a proxy with one to show it
 				return usageError(err)
 			}
 			defer c.Close()
-			u, err := ui.New(ui.Config{Manager: c.Manager, Nodes: c.Nodes, Namespace: g.namespace, Names: args})
+			u, err := ui.New(ui.Config{Manager: c.Manager, Nodes: c.Nodes, Namespace: g.namespace, Names: args, AllNamespaces: all})
 			if err != nil {
 				return usageError(err)
 			}
@@ -42,6 +43,7 @@ web sites cannot read the page. It has no login: use a proxy with one to show it
 			return u.Run(cmd.Context(), l)
 		},
 	}
+	cmd.Flags().BoolVarP(&all, "all-namespaces", "A", false, "show all namespaces")
 	cmd.Flags().StringVar(&listen, "listen", "127.0.0.1:8080", "`address` to serve at")
 	return cmd
 }

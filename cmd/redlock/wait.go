@@ -71,6 +71,8 @@ func (r *runner) limitWait(ctx context.Context) {
 			r.giveUp(fmt.Errorf("%s still leads %s, and --wait is %v", leader, r.lease, r.wait), exitNotAcquired)
 		case !late && (led || r.elector.Delayed()):
 			answered = time.Now()
+		case (late || time.Since(answered) > r.patience()) && err == nil && r.healthURL != "":
+			r.giveUp(fmt.Errorf("%s: --health-url has not passed within %v", r.lease, r.patience()), exitNotAcquired)
 		case late || time.Since(answered) > r.patience():
 			r.giveUp(fmt.Errorf("%s: Redis has not granted the lease within %v: %w", r.lease, r.patience(), cmp.Or(err, redlock.ErrNotAcquired)), exitUnreachable)
 		}

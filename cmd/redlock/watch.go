@@ -4,12 +4,15 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/redlock"
 )
 
 func newWatchCommand(g *globals) *cobra.Command {
@@ -42,8 +45,15 @@ when the lease of a leader that died expires. Nothing is shown while Redis canno
 			if err := refuseOtherType(cmd.Context(), c.Manager, keys.Lease); err != nil {
 				return err
 			}
+			var last election.Leader
 			for l := range election.Watch(cmd.Context(), c.Manager, g.namespace, args[0]) {
-				if err := show(cmd.OutOrStdout(), newChange(l)); err != nil {
+				next := newChange(l)
+				if last.Identity != "" {
+					terms, _ := election.History(cmd.Context(), c.Manager, g.namespace, args[0]) // the reason is optional
+					next.Reason = reasonFor(last, terms)
+				}
+				last = l
+				if err := show(cmd.OutOrStdout(), next); err != nil {
 					return err
 				}
 			}
@@ -62,7 +72,17 @@ type change struct {
 	Epoch    uint64     `json:"epoch,omitempty"`
 	Since    *time.Time `json:"since,omitempty"`
 
-	Advertised string `json:"advertised,omitempty"` // by the leader
+	Advertised string            `json:"advertised,omitempty"` // by the leader
+	Reason     redlock.EndReason `json:"reason,omitempty"`     // why the term of the last line has ended
+}
+
+func reasonFor(l election.Leader, terms []election.Term) redlock.EndReason {
+	for _, t := range slices.Backward(terms) {
+		if t.Epoch == l.Epoch && strings.HasPrefix(l.Identity, t.Identity) {
+			return t.Reason
+		}
+	}
+	return ""
 }
 
 func newChange(l election.Leader) change {
@@ -73,7 +93,7 @@ func newChange(l election.Leader) change {
 	return c
 }
 
-func showJSON(w io.Writer, c change) error { return json.NewEncoder(w).Encode(c) }
+func showJSON(w io.Writer, c change) error { return json.NewEncoder(escaping{w}).Encode(c) }
 
 func showText(w io.Writer, c change) error {
 	text := "nobody leads"
@@ -86,6 +106,9 @@ func showText(w io.Writer, c change) error {
 	if c.Advertised != "" {
 		text += ", advertises " + c.Advertised
 	}
-	_, err := fmt.Fprint(w, line(c.Time.Format(time.TimeOnly)+"  "+text))
+	if c.Reason != "" {
+		text += fmt.Sprintf(" (last term: %s)", c.Reason)
+	}
+	_, err := fmt.Fprint(w, line(c.Time.Format(time.DateTime)+"  "+text))
 	return err
 }

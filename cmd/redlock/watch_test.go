@@ -85,7 +85,7 @@ func TestWatchShowsEveryChange(t *testing.T) {
 		t.Errorf("at first: %q, %+v", text, c)
 	}
 	resign()
-	if text, c := next(); text != "nobody leads" || c.Identity != "" || c.Since != nil {
+	if text, c := next(); text != "nobody leads (last term: released)" || c.Reason != "released" || c.Identity != "" || c.Since != nil {
 		t.Errorf("after the release: %q, %+v", text, c)
 	}
 	candidate(t, addr, "ns", name, "second")

@@ -5,10 +5,13 @@ package sidecar
 
 import (
 	"bufio"
+	"context"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -47,7 +50,7 @@ func TestMain(m *testing.M) {
 var programs = map[string][]string{
 	"python3": {"leader.py"},
 	"node":    {"leader.mjs"},
-	"sh":      {"leader.sh", "sh", "-c", `while sleep 0.1; do echo "working under epoch $EPOCH"; done`},
+	"sh":      {"leader.sh", "sh", "-c", `(trap "" TERM; while sleep 0.1; do echo "working under epoch $EPOCH"; done) & wait`}, // in a stubborn child
 }
 
 // TestNextLeaderWorksAfterTheOldOne has the sidecar of the leader stopped, killed and frozen.
@@ -56,10 +59,11 @@ func TestNextLeaderWorksAfterTheOldOne(t *testing.T) {
 		if _, err := os.Stat(args[0]); err != nil { // go test looks at it as well: a cached result is one of this file
 			t.Fatal(err)
 		}
-		for name, end := range map[string]func(*process.Process) error{
-			"stopped": func(p *process.Process) error { return p.Signal(syscall.SIGTERM) },
-			"killed":  func(p *process.Process) error { p.Kill(); return nil },
-			"frozen":  func(p *process.Process) error { return p.Stop() },
+		for name, end := range map[string]func(sidecar, program *process.Process) error{
+			"program killed": func(_, p *process.Process) error { p.Kill(); return nil },
+			"stopped":        func(p, _ *process.Process) error { return p.Signal(syscall.SIGTERM) },
+			"killed":         func(p, _ *process.Process) error { p.Kill(); return nil },
+			"frozen":         func(p, _ *process.Process) error { return p.Stop() },
 		} {
 			t.Run(interpreter+" "+name, func(t *testing.T) {
 				t.Parallel()
@@ -71,6 +75,7 @@ func TestNextLeaderWorksAfterTheOldOne(t *testing.T) {
 				}
 				defer out.Close()
 				defer in.Close()
+				_ = out.SetReadDeadline(time.Now().Add(time.Minute))
 				lines := bufio.NewScanner(out)
 				expect := func(line string) {
 					t.Helper()
@@ -78,11 +83,11 @@ func TestNextLeaderWorksAfterTheOldOne(t *testing.T) {
 						t.Fatalf("%q was written, want %q", lines.Text(), line)
 					}
 				}
-				leader := startPod(t, in, addr, "first", append([]string{interpreter}, args...))
+				leader, program := startPod(t, in, addr, "first", append([]string{interpreter}, args...))
 				expect("working under epoch 1")
 				startPod(t, in, addr, "second", append([]string{interpreter}, args...))
 				expect("working under epoch 1")
-				if err := end(leader); err != nil {
+				if err := end(leader, program); err != nil {
 					t.Fatal(err)
 				}
 				for lines.Scan() && lines.Text() == "working under epoch 1" {
@@ -109,10 +114,11 @@ func need(t *testing.T, commands ...string) {
 	}
 }
 
-// startPod starts a sidecar, and a program beside it that writes to out. It returns the sidecar.
-func startPod(t *testing.T, out *os.File, redis, identity string, program []string) *process.Process {
+// startPod starts a sidecar, and a program beside it that writes to out. It returns both.
+func startPod(t *testing.T, out *os.File, redis, identity string, program []string) (sidecar, worker *process.Process) {
 	t.Helper()
-	sidecar, url := command.Serve(t, binary, nil, "sidecar", "reports", "--redis", redis, "--identity", identity)
+	sidecar, url := command.Serve(t, binary, nil, "sidecar", "reports", "--redis", redis, "--identity", identity, "--require-reader",
+		"--advertise", `\c\n,"epoch":9 $(exit) *`)
 	cmd := exec.Command(program[0], program[1:]...)
 	cmd.Env = append(os.Environ(), "SIDECAR="+url, "no_proxy=127.0.0.1", "NO_PROXY=127.0.0.1")
 	cmd.Stdout = out
@@ -129,5 +135,36 @@ func startPod(t *testing.T, out *os.File, redis, identity string, program []stri
 			worker.Kill()
 		}
 	})
-	return sidecar
+	return sidecar, worker
+}
+
+func TestProgramExitsWith1WhenItsWorkFailsOrWithoutASidecar(t *testing.T) {
+	for interpreter, args := range programs {
+		t.Run(interpreter, func(t *testing.T) {
+			t.Parallel()
+			need(t, interpreter, "curl")
+			text, _ := os.ReadFile(args[0])
+			failing := filepath.Join(t.TempDir(), args[0])
+			_ = os.WriteFile(failing, []byte(strings.NewReplacer(`print("`, `broken("`, `console.log(`, `broken(`).Replace(string(text))), 0o600)
+			server := redistest.Start(t)
+			sidecar, url := command.Serve(t, binary, nil, "sidecar", "reports", "--redis", server.Addr(), "--require-reader")
+			wantFailure := func() {
+				t.Helper()
+				ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+				defer cancel()
+				cmd := exec.CommandContext(ctx, interpreter, failing, "false")
+				cmd.Env = append(os.Environ(), "SIDECAR="+url)
+				if err := cmd.Run(); cmd.ProcessState.ExitCode() != 1 {
+					t.Errorf("it ends with %v", err)
+				}
+			}
+			wantFailure()
+			time.Sleep(time.Second)
+			if first := server.Client().LIndex(t.Context(), "{/reports}:history", -1).Val(); !strings.Contains(first, "stepped down") {
+				t.Errorf("its term is %q", first)
+			}
+			sidecar.Kill()
+			wantFailure()
+		})
+	}
 }

@@ -30,13 +30,16 @@ var (
 // TestScreenshots takes the screenshots of the documentation: make ui-screenshots.
 func TestScreenshots(t *testing.T) {
 	w := newWorld(t, 3)
-	w.elect([]string{"billing", "cache-warmer", "invoices/nightly", "reports", "settlement"},
+	w.elect([]string{"billing", "reports"},
 		[]string{"worker-7d9f8c6b5-x2k4q", "worker-7d9f8c6b5-9fj2m", "worker-7d9f8c6b5-tq8zr"})
+	w.share("settlement", "worker-7d9f8c6b5-x2k4q", "worker-7d9f8c6b5-9fj2m", "worker-7d9f8c6b5-tq8zr")
+	w.run("run", "backup", "--once", "--identity=db-1", "--", "true")
+	w.run("run", "invoices", "--once", "--identity=web-1", "--", "sh", "-c", "exit 3")
 	mail := w.candidate("mail-queue", "worker-7d9f8c6b5-tq8zr", short...)
 	search := w.candidate("search-index", "search-0")
 	b := newTab(t)
 	b.do(chromedp.Navigate(w.url))
-	b.await(`document.querySelectorAll("#elections li").length === 7`)
+	b.await(`document.querySelectorAll("#elections > li").length === 7`)
 	time.Sleep(*history)
 
 	// One leader has crashed, one is frozen, and one node is down.
@@ -48,8 +51,9 @@ func TestScreenshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.await(`document.querySelectorAll("#elections .late").length === 1`)
+	eval[bool](b, `[...document.querySelectorAll("#elections > li > details")].filter((_, i) => i === 1 || i === 6).every(d => d.open = true)`)
 	for _, scheme := range []string{"light", "dark"} {
-		b.take("desktop-"+scheme, 1100, 740, scheme)
+		b.take("desktop-"+scheme, 1100, 1150, scheme)
 	}
 	for _, scheme := range []string{"light", "dark"} {
 		b.take("phone-"+scheme, 390, 844, scheme)

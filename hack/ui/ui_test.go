@@ -1,12 +1,15 @@
 package ui
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"regexp"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -197,4 +200,44 @@ func TestPageRecoversBehindAProxy(t *testing.T) {
 	target.Store(second)
 	b.await(names + ` === "nightly"`)
 	b.await(`document.querySelector("#connection").innerText === "live"`)
+}
+
+// The page is opened after it has all happened.
+func TestPageAndHistoryShowWhyEachTermEnded(t *testing.T) {
+	b := newTab(t)
+	for _, nodes := range []int{1, 3} {
+		w := newWorld(t, nodes)
+		for i, end := range []func(*candidate){
+			func(c *candidate) { _ = c.Signal(syscall.SIGTERM) },
+			func(c *candidate) { c.stepDown(); _ = c.Signal(syscall.SIGTERM) },
+			func(c *candidate) { c.Kill() },
+		} {
+			c := w.candidate("nightly", fmt.Sprint("worker-", i), short...)
+			c.awaitLeading()
+			end(c)
+			<-c.Exited()
+		}
+		time.Sleep(4 * time.Second)
+		b.do(chromedp.Navigate(w.url), chromedp.Click(chromedp.CSS("summary")))
+		b.await(`[...document.querySelectorAll("tbody tr")].map(r => r.cells[1].innerText + " " + r.cells[4].innerText).join() ===
+			"worker-2 expired,worker-1 stepped down,worker-0 released"`)
+		if out := w.run("history", "nightly"); !regexp.MustCompile(`\n1 +worker-0 .* released\n2 +worker-1 .* stepped down\n3 +worker-2 .* expired\n$`).MatchString(out) {
+			t.Errorf("%d nodes:\n%s", nodes, out)
+		}
+	}
+}
+
+func TestPageShowsJobsGroupsAndOddNames(t *testing.T) {
+	w := newWorld(t, 1)
+	w.run("run", "fails", "--once", "--identity=web-1", "--", "sh", "-c", "exit 3")
+	w.run("run", "works", "--once", "--", "true")
+	w.share("settle", "a", "b")
+	w.candidate("long", strings.Repeat("operator-", 9)+"\u202ex2k4q")
+	b := newTab(t)
+	b.do(chromedp.Navigate(w.url))
+	b.await(row("fails") + `.includes("failed: exit code 3") && ` + row("fails") + `.includes("ago on web-1") && ` + row("works") + `.includes("succeeded")`)
+	b.await(row("settle") + `.includes("12 of 12 shards led\n2 members") && document.title === "(1) Elections"`)
+	b.await(`[...document.querySelectorAll(".shards .name")].map(e => e.textContent.slice(7)).join() === "0,1,2,3,4,5,6,7,8,9,10,11"`)
+	b.await(row("long") + `.includes("x2k4q") && !document.body.textContent.includes("\u202e")`)
+	b.await(`[...document.querySelectorAll(".who")].every(e => e.firstChild.getBoundingClientRect().right <= e.getBoundingClientRect().right + 1)`)
 }

@@ -2,19 +2,25 @@
 package ui
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9/logging"
 	"go.uber.org/goleak"
 
+	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/internal/testkit/command"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/shards"
 )
 
 var binary string // of the command
@@ -93,3 +99,45 @@ func (c *candidate) stepDown() {
 
 // short are the flags for a lease with a short TTL.
 var short = strings.Fields("--lease-duration 4s --renew-deadline 2500ms --retry-period 500ms")
+
+func (c *candidate) awaitLeading() {
+	c.w.t.Helper()
+	defer http.DefaultClient.CloseIdleConnections()
+	for begin := time.Now(); time.Since(begin) < patience; time.Sleep(20 * time.Millisecond) {
+		if resp, err := http.Get(c.url + "/leader"); err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK {
+			return
+		}
+	}
+	c.w.t.Fatal("the candidate does not lead")
+}
+
+func (w *world) addresses() (list string) {
+	for _, s := range w.servers {
+		list += s.Addr() + " "
+	}
+	return list
+}
+
+// run runs the command to its end, and returns its output.
+func (w *world) run(args ...string) string {
+	out, _ := exec.CommandContext(w.t.Context(), binary, append([]string{"-n=shop", "--redis=" + w.addresses()}, args...)...).CombinedOutput()
+	return string(out)
+}
+
+// share starts the members of a group with 12 shards.
+func (w *world) share(name string, identities ...string) {
+	leases, err := connect.To(w.addresses())
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	var members sync.WaitGroup
+	w.t.Cleanup(func() { members.Wait(); _ = leases.Close() })
+	for _, identity := range identities {
+		members.Go(func() {
+			_ = shards.Run(w.t.Context(), shards.Config{
+				Manager: leases.Manager, Namespace: "shop", Name: name, Identity: identity, Shards: 12, QuorumFencing: true,
+				Work: func(context.Context, int) error { return nil },
+			})
+		})
+	}
+}

@@ -3,6 +3,7 @@
 package envtest
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"net/http"
@@ -19,6 +20,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/client-go/kubernetes"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/command"
 	testprocess "github.com/ndyakov/go-redlock/internal/testkit/process"
@@ -62,6 +64,11 @@ func TestServiceSelectsOnlyTheLeader(t *testing.T) {
 	s.start("reports-2") // which removes what its predecessor has left, long before it can lead
 	s.awaitSelected()
 	s.ttl() // the predecessor's lease still lives
+	s.awaitSelected("reports-2")
+
+	pod, before := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace, Name: "reports-2"}}, time.Now()
+	checkRefused(t, s.api.Patch(t.Context(), pod, client.RawPatch("application/merge-patch+json", []byte(`{"metadata":{"labels":{"leader-of":null}}}`))), "")
+	eventually(t, "somebody has removed the label", func() bool { return s.removedFrom("reports-2").After(before) })
 	s.awaitSelected("reports-2")
 }
 
@@ -220,7 +227,29 @@ func (s *sidecars) start(pod string) *sidecar {
 	args = append(args, "--lease-duration=4s", "--renew-deadline=2500ms", "--retry-period=500ms")
 	r.Process, r.url = command.Serve(s.t, s.binary, []string{"KUBECONFIG=" + kubeconfig, "POD_NAME=" + pod,
 		"POD_NAMESPACE=" + s.namespace, "REDLOCK_PASSWORD=" + s.password}, args...)
+	r.follow()
 	return r
+}
+
+// follow is the program beside the sidecar. It has no work, so it is done at once.
+func (r *sidecar) follow() {
+	c := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	resp, err := c.Get(r.url + "/events")
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		for lines := bufio.NewScanner(resp.Body); lines.Scan(); {
+			if lines.Text() != "event: stopping" {
+				continue
+			}
+			if done, err := c.Post(r.url+"/done", "", nil); err == nil {
+				_ = done.Body.Close()
+			}
+		}
+	})
+	r.t.Cleanup(func() { _ = resp.Body.Close(); reading.Wait() })
 }
 
 func (r *sidecar) post(path string) {

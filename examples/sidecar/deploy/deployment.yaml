@@ -39,6 +39,7 @@ spec:
             - --user=elector
             - --namespace=$(POD_NAMESPACE)
             - --identity=$(POD_NAME)
+            - --require-reader
             - --label-pod=leader-of
             - --listen=:4040 # for the probes and the Service; others in the network can only read
           env:

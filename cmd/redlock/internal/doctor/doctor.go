@@ -77,12 +77,16 @@ func Examine(ctx context.Context, c *conn.Connection, keys *record.Keys, samples
 			if keys != nil {
 				missing := missingRights(ctx, n, neededRights(*keys))
 				forDelay := missingRights(ctx, n, rightsForDelay(*keys))
+				forHistory := missingRights(ctx, n, rightsForHistory(*keys))
 				forJobs := missingRights(ctx, n, rightsForJobs(*keys))
 				mu.Lock()
 				defer mu.Unlock()
 				r.Findings = append(r.Findings, missing...)
 				for _, m := range forDelay {
 					r.Notes = append(r.Notes, "not every lease that Redis loses is noticed: "+m)
+				}
+				for _, m := range forHistory {
+					r.Notes = append(r.Notes, "only for the history: "+m)
 				}
 				for _, m := range forJobs {
 					r.Notes = append(r.Notes, "only for redlock run --once: "+m)

@@ -39,6 +39,11 @@ func rightsForDelay(keys record.Keys) [][]string {
 	return [][]string{{"SET", sibling(keys, "term"), "x"}, {"SET", sibling(keys, "timer"), "x"}, {"INFO"}}
 }
 
+func rightsForHistory(keys record.Keys) [][]string {
+	key := sibling(keys, "history")
+	return [][]string{{"LPUSH", key, "x"}, {"LSET", key, "0", "x"}, {"LINDEX", key, "0"}, {"LTRIM", key, "0", "1"}}
+}
+
 // rightsForJobs returns the commands that redlock run --once sends as well.
 func rightsForJobs(keys record.Keys) [][]string {
 	return [][]string{{"GET", keys.LastRun}, {"SET", keys.LastRun, "x"}, {"PTTL", keys.LastRun}}

@@ -2,42 +2,72 @@
 package scan
 
 import (
+	"cmp"
 	"context"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
 	"github.com/redis/go-redis/v9"
 )
 
-// Elections calls found with the name of every election of the namespace that has a leader, or has had one with an epoch. It may
-// call found several times for one name. It scans all keys of the server, or of all primaries of a Cluster, until found returns
-// false.
-func Elections(ctx context.Context, client redis.UniversalClient, namespace string, found func(name string) bool) error {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
+// All stands for all namespaces. None can have this name.
+const All = "/"
+
+// Name is that of an election, a job, or a group of shards.
+type Name struct{ Namespace, Name string }
+
+// Shard returns the group to which n would belong as a shard, and its number, or n and -1.
+func (n Name) Shard() (group Name, number int) {
+	i := strings.LastIndex(n.Name, "/")
+	if number, err := strconv.ParseUint(n.Name[i+1:], 10, 31); i > 0 && err == nil {
+		return Name{n.Namespace, n.Name[:i]}, int(number)
+	}
+	return n, -1
+}
+
+// Compare orders names, with shards by their numbers.
+func Compare(a, b Name) int {
+	groupA, i := a.Shard()
+	groupB, j := b.Shard()
+	return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(groupA.Name, groupB.Name), cmp.Compare(i, j), cmp.Compare(a.Name, b.Name))
+}
+
+// Kind says which keys a Name has.
+type Kind uint8
+
+const (
+	Election Kind = 1 << iota // it has a leader, or has had one with an epoch
+	Job
+	Group
+)
+
+var kinds = map[string]Kind{"lease": Election, "epoch": Election, "last-run": Job, "members": Group}
+
+// Find scans all keys of the server, or of all primaries of a Cluster. It calls found for those of the namespace, one at a time.
+func Find(ctx context.Context, client redis.UniversalClient, namespace string, found func(Name, Kind)) error {
+	pattern := "{" + escape(namespace) + "/*}:*"
+	if namespace == All {
+		pattern = "{*/*}:*"
+	}
 	var mu sync.Mutex
-	enough := false
-	err := forEachServer(ctx, client, func(ctx context.Context, server redis.Cmdable) error {
-		keys := server.Scan(ctx, 0, "{"+escape(namespace)+"/*}:*", 1000).Iterator()
+	return forEachServer(ctx, client, func(ctx context.Context, server redis.Cmdable) error {
+		keys := server.Scan(ctx, 0, pattern, 1000).Iterator()
 		for keys.Next(ctx) {
-			name, ok := nameIn(keys.Val(), namespace)
-			if !ok {
-				continue
+			if m := key.FindStringSubmatch(keys.Val()); m != nil && kinds[m[3]] != 0 {
+				mu.Lock()
+				found(Name{m[1], m[2]}, kinds[m[3]])
+				mu.Unlock()
 			}
-			mu.Lock()
-			if !enough && !found(name) {
-				enough = true
-				stop()
-			}
-			mu.Unlock()
 		}
 		return keys.Err()
 	})
-	if enough {
-		return nil
-	}
-	return err
 }
+
+var key = regexp.MustCompile(`^\{([^{}/]*)/([^{}]+)\}:(.*)$`)
 
 func forEachServer(ctx context.Context, client redis.UniversalClient, f func(context.Context, redis.Cmdable) error) error {
 	if cluster, ok := client.(*redis.ClusterClient); ok {
@@ -46,17 +76,20 @@ func forEachServer(ctx context.Context, client redis.UniversalClient, f func(con
 	return f(ctx, client)
 }
 
-// nameIn returns the name of the election that a key belongs to.
-func nameIn(key, namespace string) (name string, ok bool) {
-	rest, ok := strings.CutPrefix(key, "{"+namespace+"/")
-	if !ok {
-		return "", false
-	}
-	name, kind, ok := strings.Cut(rest, "}:")
-	return name, ok && name != "" && (kind == "lease" || kind == "epoch" || kind == "last-run")
-}
-
 // escape escapes the special characters of a Redis pattern.
 func escape(s string) string {
 	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`, `]`, `\]`).Replace(s)
+}
+
+// Elsewhere is the hint for an empty namespace, given what all have. It is "" if they have nothing.
+func Elsewhere(found map[Name]Kind) string {
+	namespaces := make(map[string]bool)
+	for n := range found {
+		namespaces[strconv.Quote(n.Namespace)] = true
+	}
+	if len(namespaces) == 0 {
+		return ""
+	}
+	some := slices.Sorted(maps.Keys(namespaces))[:min(len(namespaces), 10)]
+	return "This namespace has no elections. There are some in " + strings.Join(some, ", ") + ": use -n, or -A for all."
 }

@@ -14,19 +14,14 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func names(t *testing.T, client redis.UniversalClient, namespace string, limit int) (found []string) {
+func names(t *testing.T, client redis.UniversalClient, namespace string) (found []string) {
 	t.Helper()
-	err := Elections(t.Context(), client, namespace, func(name string) bool {
-		if !slices.Contains(found, name) {
-			found = append(found, name)
-		}
-		return len(found) < limit
-	})
+	err := Find(t.Context(), client, namespace, func(n Name, _ Kind) { found = append(found, n.Name) })
 	if err != nil {
 		t.Fatal(err)
 	}
 	slices.Sort(found)
-	return found
+	return slices.Compact(found)
 }
 
 func TestElectionsOfANamespaceAreFound(t *testing.T) {
@@ -43,16 +38,13 @@ func TestElectionsOfANamespaceAreFound(t *testing.T) {
 	for namespace, want := range map[string][]string{
 		"ns": {"led", "vacant", "with/slash", "without-epochs"}, "": {"near"}, "n*": {"star"}, "nobody": nil,
 	} {
-		if got := names(t, client, namespace, 100); !slices.Equal(got, want) {
+		if got := names(t, client, namespace); !slices.Equal(got, want) {
 			t.Errorf("namespace %q has %q, want %q", namespace, got, want)
 		}
 	}
-	if got := names(t, client, "ns", 2); len(got) != 2 {
-		t.Errorf("of 2 elections that were enough %q are found", got)
-	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := Elections(ctx, client, "ns", func(string) bool { return true }); err == nil {
+	if err := Find(ctx, client, "ns", func(Name, Kind) {}); err == nil {
 		t.Error("an ended context is no error")
 	}
 }
@@ -68,7 +60,7 @@ func TestElectionsOnEveryPrimaryOfAClusterAreFound(t *testing.T) {
 		}
 		want = append(want, name)
 	}
-	if got := names(t, client, "ns", 100); !slices.Equal(got, want) {
+	if got := names(t, client, "ns"); !slices.Equal(got, want) {
 		t.Errorf("found %q", got)
 	}
 }

@@ -41,7 +41,8 @@ func (l PodLabel) validate() error {
 }
 
 const (
-	requestTimeout = 5 * time.Second // of one call to the API server
+	requestTimeout = 5 * time.Second  // of one call to the API server
+	checkInterval  = 10 * time.Second // of a leader, whose label somebody may remove
 	firstRetry     = 100 * time.Millisecond
 	longestRetry   = 5 * time.Second
 )
@@ -87,6 +88,7 @@ func (l *labeler) set(wanted bool) (settled <-chan struct{}) {
 // run applies what set wants until ctx ends.
 func (l *labeler) run(ctx context.Context) {
 	retry := firstRetry
+	var confirmed chan struct{}
 	for ctx.Err() == nil {
 		l.mu.Lock()
 		wanted, changed, settled := l.wanted, l.changed, l.settled
@@ -95,9 +97,16 @@ func (l *labeler) run(ctx context.Context) {
 		err := l.apply(ctx, wanted)
 		if err == nil {
 			l.logger.V(1).Info("Label is up to date", "leader", wanted)
-			close(settled)
-			retry = firstRetry
+			if settled != confirmed {
+				close(settled)
+			}
+			retry, confirmed = firstRetry, settled
+			var check <-chan time.Time
+			if wanted {
+				check = time.After(checkInterval)
+			}
 			select {
+			case <-check:
 			case <-changed:
 			case <-ctx.Done():
 			}
@@ -127,6 +136,9 @@ func (l *labeler) apply(ctx context.Context, wanted bool) error {
 		return err
 	}
 	if !l.leads() { // while we lead, all labels in the list are those of earlier leaders; now one may be the next leader's
+		return nil
+	}
+	if len(marked.Items) == 1 && marked.Items[0].Name == l.Pod {
 		return nil
 	}
 	for _, pod := range marked.Items {

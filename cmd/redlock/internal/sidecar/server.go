@@ -146,11 +146,11 @@ func (s *Sidecar) serveHealth(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintln(w, "ok")
 }
 
-// serveReady answers 200 if the lease can be read. The reason for a failure is only logged, because any client in the network may ask.
+// serveReady answers 200 if Redis would grant the lease. The reason for a failure is only logged, because any client in the network may ask.
 func (s *Sidecar) serveReady(w http.ResponseWriter, r *http.Request) {
-	if _, _, err := s.cfg.Election.Manager.Holder(r.Context(), s.keys.Lease); err != nil {
+	if err := s.cfg.Election.Manager.Probe(r.Context(), s.keys.Lease, s.keys.Epoch); err != nil {
 		s.logger.V(1).Info("Not ready", "reason", err.Error())
-		http.Error(w, "too few Redis nodes answer", http.StatusServiceUnavailable)
+		http.Error(w, "too few Redis nodes would grant the lease", http.StatusServiceUnavailable)
 		return
 	}
 	fmt.Fprintln(w, "ok")

@@ -44,6 +44,9 @@ type Config struct {
 	// DoneTimeout is how long a term that ends waits for the work to report its end, and for the label to be removed.
 	DoneTimeout time.Duration
 
+	// RequireReader keeps the sidecar out of the election until a program in its Pod reads the events.
+	RequireReader bool
+
 	// Label, if set, marks the Pod while it leads.
 	Label *PodLabel
 
@@ -104,6 +107,7 @@ func New(cfg Config) (_ *Sidecar, err error) {
 	}
 	e := cfg.Election
 	e.ReleaseOnCancel = true
+	e.HealthCheck, e.FailureThreshold = s.checkHealth, failureThreshold
 	e.Registerer = cfg.Registry
 	e.OnLeader = s.board.observe
 	e.Callbacks = leaderelection.LeaderCallbacks{

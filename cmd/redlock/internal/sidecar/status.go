@@ -54,6 +54,7 @@ type board struct {
 	status  Status
 	readers map[chan Status]*reader
 	unread  chan struct{} // closed while there are no local readers
+	left    time.Time     // when the last of them has left
 }
 
 type reader struct {
@@ -100,8 +101,16 @@ func (b *board) unfollow(changes chan Status) {
 	local := b.readers[changes].local
 	delete(b.readers, changes)
 	if local && b.count(true) == 0 {
+		b.left = time.Now()
 		close(b.unread)
 	}
+}
+
+// lastRead reports whether there is a reader in this Pod, and when the last one has left, if ever.
+func (b *board) lastRead() (read bool, left time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.count(true) > 0, b.left
 }
 
 // count returns the number of readers in this Pod, or on other machines.

@@ -4,9 +4,13 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
+	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/redlock"
 )
 
 // State is the state of all elections and nodes at one time.
@@ -16,7 +20,14 @@ type State struct {
 	Namespace string      `json:"namespace"`
 	Nodes     []NodeState `json:"nodes"`
 	Elections []Election  `json:"elections"`
+	Groups    []Group     `json:"groups,omitempty"`
 	Problem   string      `json:"problem,omitempty"` // why elections may be missing
+}
+
+// Group is a group of shards.
+type Group struct {
+	Name string `json:"name"`
+	*scan.Members
 }
 
 // NodeState is the state of a node.
@@ -41,16 +52,21 @@ type Election struct {
 
 	Advertised string        `json:"advertised,omitempty"` // by the leader
 	LastRun    *runs.Summary `json:"lastRun,omitempty"`    // of a job
+	Group      string        `json:"group,omitempty"`      // of a shard
+
+	stored []election.Term // if they were read for this State
 }
 
-// Term is an observed term.
+// Term is a term of the history in Redis, or an observed one that is missing there.
 type Term struct {
-	Leader string    `json:"leader"`
-	Epoch  uint64    `json:"epoch"`
-	From   time.Time `json:"from"`
-	To     time.Time `json:"to,omitzero"` // zero while it lasts
+	Leader string            `json:"leader"`
+	Epoch  uint64            `json:"epoch"`
+	From   time.Time         `json:"from"`
+	To     time.Time         `json:"to,omitzero"` // zero while it lasts
+	Reason redlock.EndReason `json:"reason,omitempty"`
 
-	since time.Time // as the leader says
+	since  time.Time // as the leader says
+	stored bool
 }
 
 // maxTerms is how many terms of an election are remembered.
@@ -69,9 +85,27 @@ type log struct {
 	state     *State
 	histories map[string]History
 	changed   chan struct{} // closed by the next State
+	viewers   atomic.Int32
+	arrived   chan struct{} // holds a token after a viewer has come
 }
 
-func newLog() *log { return &log{histories: make(map[string]History), changed: make(chan struct{})} }
+func newLog() *log {
+	return &log{histories: make(map[string]History), changed: make(chan struct{}), arrived: make(chan struct{}, 1)}
+}
+
+// view counts a viewer until leave is called.
+func (l *log) view() (leave func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.viewers.Add(1) == 1 {
+		l.state = nil // it may be days old
+	}
+	select {
+	case l.arrived <- struct{}{}:
+	default:
+	}
+	return func() { l.viewers.Add(-1) }
+}
 
 // read returns the latest State, nil before the first, and the histories whose version is not in seen. The channel is
 // closed when there is more.
@@ -92,7 +126,7 @@ func (l *log) add(s *State) {
 	defer l.mu.Unlock()
 	for _, e := range s.Elections {
 		if !e.Unknown {
-			l.histories[e.Name] = l.histories[e.Name].with(e, s.Time)
+			l.histories[e.Name] = l.histories[e.Name].withStored(e).with(e, s.Time)
 		}
 	}
 	l.state = s
@@ -100,9 +134,32 @@ func (l *log) add(s *State) {
 	l.changed = make(chan struct{})
 }
 
+// withStored returns the history that was read with e, and the observed terms that are later.
+func (h History) withStored(e Election) History {
+	if len(e.stored) == 0 {
+		return h
+	}
+	var terms []Term
+	for _, t := range e.stored {
+		terms = append(terms, Term{Leader: t.Identity, Epoch: t.Epoch, From: t.Start, To: t.End, Reason: t.Reason, stored: true})
+	}
+	for _, t := range h.Terms {
+		if !t.stored && t.Epoch > terms[len(terms)-1].Epoch {
+			terms = append(terms, t)
+		}
+	}
+	if slices.Equal(terms, h.Terms) {
+		return h
+	}
+	return History{Name: e.Name, Terms: terms, version: h.version + 1}
+}
+
 // with returns h after e was observed at the given time.
 func (h History) with(e Election, now time.Time) History {
 	last := len(h.Terms) - 1
+	if last >= 0 && h.Terms[last].stored && h.Terms[last].Epoch >= e.Epoch { // the history was read after e
+		return h
+	}
 	running := last >= 0 && h.Terms[last].To.IsZero()
 	if !running && e.Leader == "" || running && h.Terms[last].is(e) {
 		return h

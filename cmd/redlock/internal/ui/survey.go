@@ -1,131 +1,157 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
+	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/backoff"
+	"github.com/ndyakov/go-redlock/internal/names"
 	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
 const (
 	readInterval = time.Second
-	findInterval = 5 * time.Second // and at least twenty times as long as it takes
-	maxElections = 1000
-	maxReads     = 128 // at the same time
+
+	// budget is the number of commands that each node gets in a readInterval, with those of scripts. It leaves room for the search.
+	budget = 260
+
+	// The commands of a read of a key, and of a history.
+	readCost, historyCost = 3, 7
 )
 
-// survey reads the state of all elections and nodes once a second.
+// survey reads the state of the elections and nodes while somebody views the page. Many elections take turns.
 type survey struct {
 	cfg   Config
 	log   *log
 	each  conn.ManagersByNode
 	nodes []NodeState
+	index *index
 
-	mu      sync.Mutex
-	names   []string // sorted
-	problem string   // why some may be missing
+	rows map[scan.Name]*row
+	next int // in the index
+}
+
+// row is what was last read of a name.
+type row struct {
+	Election
+	members   *scan.Members
+	read      time.Time
+	historyOf Term // the term during which the history was last read
 }
 
 func newSurvey(cfg Config) (*survey, error) {
 	each, err := conn.NewManagersByNode(cfg.Nodes)
-	return &survey{
-		cfg: cfg, log: newLog(), each: each,
-		names: slices.Sorted(slices.Values(cfg.Names)), nodes: make([]NodeState, len(cfg.Nodes)),
-	}, err
+	return &survey{cfg: cfg, log: newLog(), each: each, nodes: make([]NodeState, len(cfg.Nodes)), index: newIndex(cfg)}, err
 }
 
-// find searches for elections until ctx ends, unless Config.Names is set. It never removes one.
-func (s *survey) find(ctx context.Context) {
-	for len(s.cfg.Names) == 0 && ctx.Err() == nil {
+func (s *survey) run(ctx context.Context) {
+	for opened := time.Now(); ; {
+		select {
+		case <-s.log.arrived:
+			s.serveViewers(ctx, opened)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// serveViewers adds a State to the log once a second until the last viewer has left.
+func (s *survey) serveViewers(ctx context.Context, opened time.Time) {
+	ctx, stop := context.WithCancel(ctx)
+	var searching sync.WaitGroup
+	defer func() { stop(); searching.Wait() }()
+	first, searched := context.WithTimeout(ctx, readInterval/2)
+	defer searched()
+	searching.Go(func() { s.index.search(ctx, searched) })
+	<-first.Done()
+	s.rows, s.next = make(map[scan.Name]*row), 0
+	for ctx.Err() == nil && s.log.viewers.Load() > 0 {
 		began := time.Now()
-		problem, searched := "", 0
-		for _, n := range s.cfg.Nodes {
-			if err := scan.Elections(ctx, n.Client, s.cfg.Namespace, s.add); err != nil {
-				problem = fmt.Sprintf("Elections may be missing: %s cannot be searched: %v", n.Name, err)
-			} else {
-				searched++
+		found, problem := s.index.read()
+		sorted := slices.SortedFunc(maps.Keys(found), scan.Compare)
+		s.pingNodes(ctx)
+		s.readSome(ctx, sorted, found)
+		if state := s.describe(sorted, found); ctx.Err() == nil {
+			state.Opened, state.Problem = opened, cmp.Or(problem, state.Problem)
+			s.log.add(state)
+		}
+		backoff.Sleep(ctx, readInterval-time.Since(began))
+	}
+}
+
+// readSome reads the next rows, as far as the budget goes. Histories wait until every row was read once.
+func (s *survey) readSome(ctx context.Context, sorted []scan.Name, found map[scan.Name]scan.Kind) {
+	var group sync.WaitGroup
+	defer group.Wait()
+	for spent, rest := 0, len(sorted); spent < budget && rest > 0; rest-- {
+		s.next %= len(sorted)
+		n := sorted[s.next]
+		s.next++
+		r, known := s.rows[n]
+		if !known {
+			r = new(row)
+			s.rows[n] = r
+		}
+		few := len(sorted)*(3*readCost+historyCost) <= budget
+		withHistory := few || known && (r.Leader == "" || !r.historyOf.is(r.Election))
+		for _, cost := range []struct {
+			commands int
+			due      bool
+		}{{readCost, true}, {readCost, len(s.each) > 0}, {readCost, found[n]&scan.Job != 0}, {1, found[n]&scan.Group != 0}, {historyCost, withHistory}} {
+			if cost.due {
+				spent += cost.commands
 			}
 		}
-		if searched >= s.cfg.Manager.Quorum() { // a lease is on one of them at least
-			problem = ""
+		group.Go(func() { s.readRow(ctx, r, n, found[n], withHistory) })
+	}
+}
+
+func (s *survey) readRow(ctx context.Context, r *row, n scan.Name, kind scan.Kind, withHistory bool) {
+	r.Election, r.read = s.readElection(ctx, n, kind), time.Now()
+	if r.Unknown {
+		return
+	}
+	if withHistory {
+		var err error
+		if r.stored, err = election.History(ctx, s.cfg.Manager, n.Namespace, n.Name); err == nil || runs.IsForbidden(err) {
+			r.historyOf = Term{Leader: r.Leader, Epoch: r.Epoch, since: r.Since}
 		}
-		s.mu.Lock()
-		if len(s.names) >= maxElections {
-			problem = fmt.Sprintf("There are more elections than these %d: name those that you want to see.", maxElections)
+	}
+	if kind&scan.Group == 0 {
+		return
+	}
+	var up []conn.Node
+	for i, node := range s.cfg.Nodes {
+		if s.nodes[i].Up {
+			up = append(up, node)
 		}
-		s.problem = problem
-		s.mu.Unlock()
-		sleep(ctx, max(findInterval, 20*time.Since(began)))
 	}
-}
-
-// add adds the name of an election. It returns false when there are enough.
-func (s *survey) add(name string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.names) >= maxElections {
-		return false
-	}
-	if i, known := slices.BinarySearch(s.names, name); !known {
-		s.names = slices.Insert(slices.Clone(s.names), i, name) // the old ones are being read
-	}
-	return true
-}
-
-// read adds a State to the log once a second until ctx ends.
-func (s *survey) read(ctx context.Context) {
-	opened := time.Now()
-	for ctx.Err() == nil {
-		began := time.Now()
-		s.mu.Lock()
-		names, problem := s.names, s.problem
-		s.mu.Unlock()
-		s.pingNodes(ctx)
-		elections := s.readElections(ctx, names)
-		if ctx.Err() == nil {
-			s.log.add(&State{Time: time.Now(), Opened: opened, Namespace: s.cfg.Namespace, Problem: problem,
-				Nodes: slices.Clone(s.nodes), Elections: elections})
+	if r.members = scan.ReadMembers(ctx, up, n); r.members != nil {
+		for i := range r.members.Shards {
+			s.index.add(scan.Name{Namespace: n.Namespace, Name: fmt.Sprint(n.Name, "/", i)}, scan.Election)
 		}
-		sleep(ctx, readInterval-time.Since(began))
 	}
 }
 
-func (s *survey) readElections(ctx context.Context, names []string) []Election {
-	elections := make([]Election, len(names))
-	places := make(chan struct{}, maxReads)
-	var group sync.WaitGroup
-	for i, name := range names {
-		places <- struct{}{}
-		group.Go(func() {
-			elections[i] = s.readElection(ctx, name)
-			<-places
-		})
-	}
-	group.Wait()
-	return elections
-}
-
-func (s *survey) readElection(ctx context.Context, name string) Election {
-	e := Election{Name: name}
-	keys, err := record.NewKeys(s.cfg.Namespace, name)
-	if err != nil {
-		return e // nobody can lead it
+func (s *survey) readElection(ctx context.Context, n scan.Name, kind scan.Kind) Election {
+	e, keys := Election{Name: n.Name}, names.KeysOf(n.Namespace, n.Name)
+	if s.cfg.AllNamespaces {
+		e.Name = n.Namespace + "/" + n.Name
 	}
 	h, held, err := s.cfg.Manager.Holder(ctx, keys.Lease)
-	if err == nil {
+	if err == nil && kind&scan.Job != 0 {
 		e.LastRun, err = runs.Summarize(ctx, s.cfg.Manager, keys.LastRun, h.FencingToken)
 	}
-	if err != nil {
-		e.Unknown = true
-		return e
-	}
-	if !held {
+	if e.Unknown = err != nil; e.Unknown || !held {
 		return e
 	}
 	r := record.Decode(h, h.TTL)
@@ -141,6 +167,37 @@ func (s *survey) readElection(ctx context.Context, name string) Election {
 		}
 	}
 	return e
+}
+
+func (s *survey) describe(sorted []scan.Name, found map[scan.Name]scan.Kind) *State {
+	state := &State{Time: time.Now(), Namespace: s.cfg.Namespace, Nodes: slices.Clone(s.nodes), Elections: []Election{}}
+	if s.cfg.AllNamespaces {
+		state.Namespace = "all namespaces"
+	}
+	age := time.Duration(0)
+	for _, n := range sorted {
+		r := s.rows[n]
+		if r == nil {
+			continue
+		}
+		e := r.Election
+		r.stored, age = nil, max(age, time.Since(r.read))
+		if r.members != nil {
+			state.Groups = append(state.Groups, Group{r.Name, r.members})
+		}
+		if of, number := n.Shard(); number >= 0 && s.rows[of] != nil && s.rows[of].members != nil {
+			if e.Group = s.rows[of].Name; number >= s.rows[of].members.Shards {
+				continue // of an earlier, higher number of shards
+			}
+		}
+		if onlyGroup := found[n] == scan.Group || len(s.cfg.Names) > 0 && r.members != nil; !onlyGroup || e.Leader != "" {
+			state.Elections = append(state.Elections, e)
+		}
+	}
+	if age > 3*readInterval || len(s.rows) < len(sorted) {
+		state.Problem = fmt.Sprintf("So many elections take turns: %d of %d are read, up to %.0f s ago.", len(s.rows), len(sorted), age.Seconds())
+	}
+	return state
 }
 
 func (s *survey) pingNodes(ctx context.Context) {
@@ -162,13 +219,4 @@ func (s *survey) pingNodes(ctx context.Context) {
 		})
 	}
 	group.Wait()
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }

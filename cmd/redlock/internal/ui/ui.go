@@ -4,6 +4,7 @@ package ui
 import (
 	"context"
 	"embed"
+	"errors"
 	"fmt"
 	"io/fs"
 	"net"
@@ -23,8 +24,9 @@ type Config struct {
 	Nodes   []conn.Node
 
 	// Namespace is that of the elections. Names are their names; if empty, all elections of the namespace are shown.
-	Namespace string
-	Names     []string
+	Namespace     string
+	Names         []string
+	AllNamespaces bool
 }
 
 // UI is a page and its server.
@@ -36,6 +38,9 @@ func New(cfg Config) (*UI, error) {
 		if _, err := record.NewKeys(cfg.Namespace, name); err != nil {
 			return nil, fmt.Errorf("ui: %w", err)
 		}
+	}
+	if cfg.AllNamespaces && len(cfg.Names) > 0 {
+		return nil, errors.New("-A shows all elections: leave out the names, or give their namespace with -n")
 	}
 	return &UI{cfg}, nil
 }
@@ -54,8 +59,7 @@ func (u *UI) Run(ctx context.Context, l net.Listener) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	var group sync.WaitGroup
-	group.Go(func() { s.find(ctx) })
-	group.Go(func() { s.read(ctx) })
+	group.Go(func() { s.run(ctx) })
 	err = web.Serve(ctx, l, handler(s.log))
 	stop()
 	group.Wait()
@@ -89,6 +93,7 @@ func guard(next http.Handler) http.Handler {
 
 // serve sends all terms so far, and then each new State with the terms that have changed.
 func (l *log) serve(w http.ResponseWriter, r *http.Request) {
+	defer l.view()()
 	events := web.NewEvents(w)
 	seen := make(map[string]int) // versions of the histories that were sent
 	for {

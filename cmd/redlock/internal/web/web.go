@@ -20,6 +20,7 @@ func Serve(ctx context.Context, l net.Listener, handler http.Handler) error {
 		MaxHeaderBytes:    16 << 10,
 		BaseContext:       func(net.Listener) context.Context { return ctx },
 	}
+	new(idleConns).limit(server)
 	stopped := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(stopped)

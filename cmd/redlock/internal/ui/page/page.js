@@ -1,7 +1,9 @@
 // Shows what GET events tells. Names and identities are text that anybody may have written: they are set as text only.
 const find = (id) => document.getElementById(id);
 const rows = new Map(); // elements by the name of their election
+const groups = new Map(); // the same for groups of shards
 const colors = new Map(); // by identity, in the order in which they come
+const byName = new Intl.Collator("en", { numeric: true }).compare;
 
 connect();
 
@@ -14,10 +16,21 @@ function connect() {
     if (events.readyState === EventSource.CLOSED) setTimeout(connect, 3000);
   };
   events.addEventListener("terms", (e) => {
-    const { name, terms } = JSON.parse(e.data);
+    const { name, terms } = parse(e.data);
     rowOf(name).terms = terms;
   });
-  events.addEventListener("state", (e) => showState(JSON.parse(e.data)));
+  events.addEventListener("state", (e) => showState(parse(e.data)));
+}
+
+// parse shows control characters as escapes: a right-to-left override would reverse the text that follows.
+function parse(json) {
+  const escape = (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return JSON.parse(json, (_, v) => (typeof v === "string" ? v.replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, escape) : v));
+}
+
+// isolate keeps text in a right-to-left script from moving the words around it.
+function isolate(text) {
+  return `\u2068${text}\u2069`;
 }
 
 function showState(state) {
@@ -29,13 +42,35 @@ function showState(state) {
   for (const election of state.elections) {
     showElection(rowOf(election.name), election, state.nodes, now, span);
   }
-  const names = new Set(state.elections.map((e) => e.name));
-  for (const [name, row] of rows) {
-    if (names.has(name)) continue;
-    row.element.remove(); // redlock was started again, with other elections
-    rows.delete(name);
+  for (const group of state.groups ?? []) showGroup(group, state.elections.filter((e) => e.group === group.name));
+  for (const [known, present] of [[rows, state.elections], [groups, state.groups ?? []]]) {
+    const names = new Set(present.map((e) => e.name));
+    for (const [name, row] of known) {
+      if (names.has(name)) continue;
+      row.element.remove(); // its terms stay: they are sent only once
+    }
   }
+  const top = [...state.elections.filter((e) => !e.group).map((e) => rows.get(e.name)), ...(state.groups ?? []).map((g) => groups.get(g.name))];
+  arrange(find("elections"), top.sort((a, b) => byName(a.name, b.name)));
   showNote(state);
+}
+
+// arrange moves only the rows that are out of place, so that the focus stays.
+function arrange(list, wanted) {
+  wanted.forEach(({ element }, i) => list.children[i] === element || list.insertBefore(element, list.children[i] ?? null));
+}
+
+function showGroup({ name, shards, members }, elections) {
+  const row = rowOf(name, groups, "group");
+  const led = elections.filter((e) => e.leader).length;
+  row.element.className = led < elections.length ? "vacant" : "";
+  set(row.who, `${led} of ${shards} shards led`);
+  set(row.epoch, members.length === 1 ? "1 member" : `${members.length} members`);
+  row.who.title = members.map((m) => m.identity).join(" ");
+  row.element.querySelector(".strip").replaceChildren(...elections.map((e) => Object.assign(document.createElement("i"), { className: e.leader && colorOf(e.leader) })));
+  fill(row.table, members.map((m) => [m.identity, [m.leads, m.leaving && "leaving, or unhealthy", m.waiting && "waiting"].filter(Boolean).join("; ")]));
+  arrange(row.element.querySelector(".shards"), elections.map((e) => rows.get(e.name)));
+  filter(row);
 }
 
 function showConnection(live) {
@@ -75,7 +110,7 @@ function showElection(row, election, nodes, now, span) {
   row.bar.style.width = `${Math.min(100, (100 * left) / lease || 0)}%`;
   set(row.seconds, `${Math.ceil(left / 1000)} s left`);
   const on = election.on && `The lease is on ${election.on.length} of ${nodes.length} nodes: ${election.on.map((i) => nodes[i].name).join(", ")}.`;
-  set(row.detail, [leader && `Led by ${leader}.`, election.advertised && `It advertises ${election.advertised}.`, on, describeRun(election.lastRun)].filter(Boolean).join(" "));
+  set(row.detail, [leader && `Led by ${isolate(leader)}.`, election.advertised && `It advertises ${isolate(election.advertised)}.`, on, describeRun(election.lastRun)].filter(Boolean).join(" "));
   showTimeline(row, now, span);
   if (row.details.open) showTable(row, now);
   filter(row);
@@ -84,7 +119,7 @@ function showElection(row, election, nodes, now, span) {
 function describeRun(run) {
   if (!run?.start) return "";
   const took = run.end ? `, and took ${duration(Date.parse(run.end) - Date.parse(run.start))}` : "";
-  return `The last run began at ${new Date(run.start).toLocaleString()} on ${run.identity}${took}: ${run.result}.`;
+  return `The last run began at ${new Date(run.start).toLocaleString()} on ${isolate(run.identity)}${took}: ${isolate(run.result)}.`;
 }
 
 // The rectangles stand where their times are, in seconds after the first one; the window moves over them.
@@ -98,7 +133,7 @@ function showTimeline(row, now, span) {
       const from = (Date.parse(term.from) - row.origin) / 1000;
       const to = term.to ? (Date.parse(term.to) - row.origin) / 1000 : from + 1e7;
       const title = document.createElementNS(timeline.namespaceURI, "title");
-      title.textContent = `${short(term.leader)}${term.epoch ? `, epoch ${term.epoch}` : ""}`;
+      title.textContent = `${isolate(short(term.leader))}${term.epoch ? `, epoch ${term.epoch}` : ""}`;
       rect.setAttribute("class", colorOf(term.leader));
       rect.setAttribute("x", from);
       rect.setAttribute("width", to - from);
@@ -106,18 +141,22 @@ function showTimeline(row, now, span) {
       rect.append(title);
       return rect;
     }));
-    timeline.setAttribute("aria-label", `${terms.length} terms seen`);
+    timeline.setAttribute("aria-label", `${terms.length} terms`);
   }
   timeline.setAttribute("viewBox", `${(now - span - row.origin) / 1000} 0 ${span / 1000} 1`);
 }
 
 function showTable(row, now) {
-  row.table.replaceChildren(...row.terms.toReversed().map((term) => {
+  fill(row.table, row.terms.toReversed().map((term) => {
     const from = new Date(term.from);
+    return [term.epoch || "", term.leader, from.toLocaleString(), duration((term.to ? Date.parse(term.to) : now) - from), term.reason ?? ""];
+  }));
+}
+
+function fill(table, lines) {
+  table.replaceChildren(...lines.map((cells) => {
     const line = document.createElement("tr");
-    for (const text of [term.epoch || "", term.leader, from.toLocaleString(), duration((term.to ? Date.parse(term.to) : now) - from)]) {
-      line.append(Object.assign(document.createElement("td"), { textContent: text }));
-    }
+    line.append(...cells.map((text) => Object.assign(document.createElement("td"), { textContent: text })));
     return line;
   }));
 }
@@ -130,22 +169,20 @@ function showNote({ elections, problem }) {
   document.title = vacant ? `(${vacant}) Elections` : "Elections";
 }
 
-// rowOf returns the elements of an election, in the order of names.
-function rowOf(name) {
-  let row = rows.get(name);
+// rowOf returns the elements of an election or a group.
+function rowOf(name, known = rows, template = "election") {
+  let row = known.get(name);
   if (!row) {
-    const element = copy("election");
+    const element = copy(template);
     const part = (selector) => element.querySelector(selector);
     row = {
       name, element, terms: [],
-      who: part(".who"), swatch: part(".leader i"), epoch: part(".epoch"), bar: part(".bar span"), seconds: part(".seconds"),
+      who: part(".who bdi"), swatch: part(".leader i"), epoch: part(".epoch"), bar: part(".bar span"), seconds: part(".seconds"),
       timeline: part(".timeline"), details: part("details"), detail: part(".detail"), table: part("tbody"),
     };
-    part(".name").textContent = part(".name").title = name;
-    row.details.addEventListener("toggle", () => showTable(row, Date.now()));
-    const next = [...rows.values()].filter((r) => r.name > name).sort((a, b) => (a.name < b.name ? -1 : 1))[0];
-    find("elections").insertBefore(element, next ? next.element : null);
-    rows.set(name, row);
+    part(".name bdi").textContent = part(".name").title = name;
+    if (known === rows) row.details.addEventListener("toggle", () => showTable(row, Date.now()));
+    known.set(name, row);
   }
   return row;
 }
@@ -155,7 +192,7 @@ function filter(row) {
   row.element.hidden = !`${row.name} ${row.who.title}`.toLowerCase().includes(wanted);
 }
 
-find("filter").addEventListener("input", () => rows.forEach(filter));
+find("filter").addEventListener("input", () => [...rows.values(), ...groups.values()].forEach(filter));
 document.addEventListener("keydown", (e) => {
   const typing = document.activeElement === find("filter");
   if (e.key === "/" && !typing) {
@@ -163,7 +200,7 @@ document.addEventListener("keydown", (e) => {
     find("filter").focus();
   }
   if (e.key === "ArrowDown" || e.key === "ArrowUp") {
-    const lines = [...document.querySelectorAll("#elections > :not([hidden]) summary")];
+    const lines = [...document.querySelectorAll("#elections summary")].filter((e) => e.checkVisibility());
     const at = lines.indexOf(document.activeElement);
     const next = lines[at + (e.key === "ArrowDown" ? 1 : -1)];
     if (next && (at >= 0 || typing)) {

@@ -1,0 +1,86 @@
+package ui
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
+	"github.com/ndyakov/go-redlock/internal/backoff"
+)
+
+const (
+	findInterval = 5 * time.Second // and at least twenty times as long as it takes
+	maxElections = 1000
+)
+
+// index has the names that the page shows. It never removes one. It is safe for concurrent use.
+type index struct {
+	cfg Config
+
+	mu      sync.Mutex
+	found   map[scan.Name]scan.Kind
+	full    bool
+	problem string // why some may be missing
+}
+
+func newIndex(cfg Config) *index {
+	x := &index{cfg: cfg, found: make(map[scan.Name]scan.Kind)}
+	for _, name := range cfg.Names {
+		x.add(scan.Name{Namespace: cfg.Namespace, Name: name}, scan.Election|scan.Job|scan.Group)
+	}
+	return x
+}
+
+func (x *index) add(n scan.Name, kind scan.Kind) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.found[n] == 0 && len(x.found) >= maxElections && kind != scan.Group {
+		x.full = true
+		return
+	}
+	x.found[n] |= kind
+}
+
+func (x *index) read() (found map[scan.Name]scan.Kind, problem string) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if problem = x.problem; x.full {
+		problem = fmt.Sprintf("There are more elections than these %d, which take turns: name those that you want to see.", maxElections)
+	}
+	return maps.Clone(x.found), problem
+}
+
+// search scans the nodes until ctx ends, unless Config.Names is set. It calls searched after each time.
+func (x *index) search(ctx context.Context, searched func()) {
+	defer searched()
+	for len(x.cfg.Names) == 0 && ctx.Err() == nil {
+		began := time.Now()
+		problem, answered, elsewhere := "", 0, make(map[scan.Name]scan.Kind)
+		for _, node := range x.cfg.Nodes {
+			err := scan.Find(ctx, node.Client, scan.All, func(n scan.Name, kind scan.Kind) {
+				if x.cfg.AllNamespaces || n.Namespace == x.cfg.Namespace {
+					x.add(n, kind)
+				} else {
+					elsewhere[scan.Name{Namespace: n.Namespace}] = kind
+				}
+			})
+			if err != nil {
+				problem = fmt.Sprintf("Elections may be missing: %s cannot be searched: %v", node.Name, err)
+			} else {
+				answered++
+			}
+		}
+		x.mu.Lock()
+		if x.problem = ""; answered < x.cfg.Manager.Quorum() && ctx.Err() == nil { // otherwise a lease is on one of them at least
+			x.problem = problem
+		} else if len(x.found) == 0 {
+			x.problem = scan.Elsewhere(elsewhere)
+		}
+		x.mu.Unlock()
+		searched()
+		backoff.Sleep(ctx, max(findInterval, 20*time.Since(began)))
+	}
+}

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/duration"
+)
+
+// writeStatus writes a table of the elections, and one of the jobs. A job that runs is in both.
+func writeStatus(w io.Writer, c columns, list ...electionStatus) {
+	elections := slices.DeleteFunc(slices.Clone(list), func(s electionStatus) bool { return s.LastRun != nil && s.Identity == "" })
+	header := c.line("NAMESPACE", "JOB", "LAST RUN", "ON", "TOOK", "RESULT")
+	if len(elections) > 0 || len(list) == 0 {
+		writeElections(w, c, elections...)
+		header = "\n" + header
+	}
+	for _, s := range list {
+		r, when, took := s.LastRun, "-", "-"
+		if r == nil {
+			continue
+		}
+		if !r.Start.IsZero() {
+			when = fmt.Sprintf("%s (%s ago)", r.Start.Local().Format(time.DateTime), duration.HumanDuration(max(0, time.Since(r.Start))))
+		}
+		if !r.End.IsZero() {
+			took = seconds(r.End.Sub(r.Start)).String()
+		}
+		fmt.Fprint(w, header+c.line(s.Namespace, s.Name, when, cmp.Or(r.Identity, "-"), took, r.Result))
+		header = ""
+	}
+}
+
+func writeNodes(w io.Writer, nodes []leaseOnNode) {
+	if len(nodes) == 0 {
+		return
+	}
+	fmt.Fprintln(w, "\nNODE\tLEASE")
+	for _, n := range nodes {
+		fmt.Fprint(w, line(n.Node, n))
+	}
+}
+
+// writeSilentNodes lists the nodes that do not answer.
+func (r *reader) writeSilentNodes(w io.Writer) {
+	var nodes []leaseOnNode
+	for _, s := range r.nodes {
+		if s.Error != nil {
+			nodes = append(nodes, silent(s, s.Error))
+		}
+	}
+	writeNodes(w, nodes)
+}
+
+func (n leaseOnNode) String() string {
+	switch n.State {
+	case leaseHeld:
+		return fmt.Sprintf("held, %s left", n.Left)
+	case leaseOther:
+		return fmt.Sprintf("held by %s under epoch %d, %s left", n.Identity, n.Epoch, n.Left)
+	case leaseAbsent:
+		return "not held there"
+	}
+	text := "does not answer"
+	if n.SilentFor > 0 {
+		since := time.Now().Add(-time.Duration(n.SilentFor))
+		text += fmt.Sprintf(" since %s (%s ago, noticed by %s)", since.Format(time.DateTime),
+			duration.HumanDuration(time.Duration(n.SilentFor)), n.NoticedBy)
+	}
+	return text + ": " + n.Error
+}
+
+// columns says which optional ones a table has.
+type columns struct{ namespace, wide bool }
+
+func (c columns) line(namespace string, cells ...any) string {
+	if c.namespace {
+		cells = slices.Insert(cells, 0, any(cmp.Or(namespace, "-")))
+	}
+	return line(cells...)
+}
+
+func writeElections(w io.Writer, c columns, list ...electionStatus) {
+	write := func(namespace string, cells ...any) {
+		if !c.wide {
+			cells = cells[:6]
+		}
+		fmt.Fprint(w, c.line(namespace, cells...))
+	}
+	write("NAMESPACE", "NAME", "LEADER", "EPOCH", "SINCE", "LEFT", "MISSED", "LEASE", "ADVERTISED")
+	for _, s := range list {
+		since := "-"
+		if s.Since != nil {
+			since = duration.HumanDuration(time.Since(*s.Since)) + " ago"
+		}
+		if s.Identity != "" {
+			write(s.Namespace, s.Name, s.Identity, s.Epoch, since, s.Left, s.RenewalsMissed, s.Lease, s.Advertised)
+		} else if s.Group == nil || s.Epoch != 0 {
+			write(s.Namespace, s.Name, "-", s.Epoch, "-", "-", "-", "-", "-")
+		}
+		if s.Group != nil {
+			led := slices.DeleteFunc(slices.Clone(s.Shards), func(s electionStatus) bool { return s.Identity == "" })
+			write(s.Namespace, s.Name, fmt.Sprintf("%d of %d shards led", len(led), s.Group.Shards), "-", "-", "-", "-", "-", "-")
+		}
+	}
+}
+
+// writeGroup writes the members and the shards of a group.
+func writeGroup(w io.Writer, c columns, s electionStatus) {
+	fmt.Fprintln(w, "\nMEMBER\tSHARDS")
+	for _, m := range s.Group.Members {
+		leads := cmp.Or(m.Leads, "-")
+		if m.Leaving {
+			leads += " (leaving, or unhealthy)"
+		} else if m.Waiting {
+			leads += " (waits for members with another number of shards)"
+		}
+		fmt.Fprint(w, line(m.Identity, leads))
+	}
+	fmt.Fprintln(w)
+	writeElections(w, c, s.Shards...)
+}
