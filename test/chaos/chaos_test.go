@@ -53,7 +53,7 @@ func (c *cluster) conclude(faults int, exclusive bool) {
 	c.t.Helper()
 	c.awaitLeader()
 	c.awaitEnd()
-	if err := c.history.check(exclusive, c.t.ArtifactDir()); err != nil {
+	if err := c.history.check(exclusive, c.folder); err != nil {
 		c.t.Error(err)
 	}
 	c.sum(faults)

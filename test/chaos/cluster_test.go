@@ -28,6 +28,8 @@ const (
 
 // cluster is an election: servers, candidates, and a proxy for each of these in front of each of those.
 type cluster struct {
+	folder string // for pictures
+
 	t *testing.T
 	setup
 	servers    []*server
@@ -86,8 +88,8 @@ type contender struct {
 func newCluster(t *testing.T, has setup) *cluster {
 	t.Helper()
 	c := &cluster{t: t, setup: has, floor: floor(t.TempDir()), history: newHistory()}
-	folder := t.ArtifactDir()
-	t.Cleanup(func() { c.keep(folder) })
+	c.folder = t.TempDir()
+	t.Cleanup(func() { c.keep(c.folder) })
 	for i := range c.nodes {
 		var options []redistest.Option
 		if c.nodes == 1 {

@@ -12,5 +12,5 @@
 // in which processes run. So a seed that failed once may need a few runs to fail again.
 //
 // Each run draws timeline.svg, with all terms and faults. If a run fails, it is in a folder chaos-* for temporary files, with a
-// picture of the history. TESTFLAGS="-artifacts -outputdir=DIR" keeps the files of every run.
+// picture of the history.
 package chaos

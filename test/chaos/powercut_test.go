@@ -53,5 +53,5 @@ func cutPower(t *testing.T, seed uint64, ttl time.Duration, library string, guar
 	c.awaitLeader()
 	c.awaitEnd()
 	c.sum(1)
-	return c.history.check(true, t.ArtifactDir())
+	return c.history.check(true, c.folder)
 }

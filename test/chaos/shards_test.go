@@ -73,8 +73,8 @@ type group struct {
 func newGroup(t *testing.T) *group {
 	t.Helper()
 	c := &cluster{t: t, setup: setup{ttl: shardsTTL}, history: newHistory()}
-	folder := t.ArtifactDir()
-	t.Cleanup(func() { c.keep(folder) })
+	c.folder = t.TempDir()
+	t.Cleanup(func() { c.keep(c.folder) })
 	g := &group{cluster: c, server: redistest.Start(t)}
 	fmt.Fprintf(&g.table, "%d shards, TTL %v, RetryPeriod %v; how long those that moved had no leader, and when the last had one\n",
 		numShards, g.ttl, retryPeriod(g.ttl))
