@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/shards"
 )
 
@@ -23,6 +24,8 @@ func TestUserOfShards(t *testing.T) {
 		if err := s.admin.HSet(t.Context(), "{my-namespace/my-controller}:members", dead).Err(); err != nil {
 			t.Fatal(err)
 		}
+		s.admin.LPush(t.Context(), "{my-namespace/my-controller/0}:history", "ab:1:1:2:released:old") // is trimmed
+		_, _ = election.History(t.Context(), s.manager(t), namespace, name+"/0")
 		stop := goRun(t, func(ctx context.Context) { _ = shards.Run(ctx, member(s, t, "a")) })
 		for end := time.Now().Add(5 * time.Second); s.silent(t) && time.Now().Before(end); {
 			time.Sleep(time.Millisecond)
