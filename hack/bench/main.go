@@ -64,7 +64,7 @@ type options struct {
 }
 
 const (
-	fullRounds  = 41
+	fullRounds  = scenario.FullTurns
 	shortRounds = 11
 )
 
@@ -72,7 +72,7 @@ func parse(args []string) (o options, err error) {
 	flags := flag.NewFlagSet("bench", flag.ExitOnError)
 	pattern := flags.String("run", "", "measure only the scenarios whose name matches this `regexp`")
 	only := flags.String("only", "", "measure only the contenders whose name matches this `regexp`")
-	flags.IntVar(&o.size.Turns, "rounds", 0, fmt.Sprintf("how many rounds of what is measured in short turns (default %d, short %d)", fullRounds, shortRounds))
+	flags.IntVar(&o.size.Turns, "rounds", 0, fmt.Sprintf("how many rounds of what is measured in short turns (default %d, short %d); the others follow in proportion", fullRounds, shortRounds))
 	flags.BoolVar(&o.size.Short, "short", false, "measure all of it in a few minutes")
 	flags.BoolVar(&o.check, "check", false, fmt.Sprintf("fail when a limit is missed by more than half in each of %d runs", mostRuns))
 	flags.StringVar(&o.jsonFile, "json", "", "write the results, with those of each round, to this `file`")

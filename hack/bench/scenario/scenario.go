@@ -38,6 +38,9 @@ type Scenario struct {
 	Rivals     []string // the peers that a limit compares with: the short run has them, too
 }
 
+// FullTurns is the Turns of a full run. With fewer or more, the other scenarios have fewer or more rounds too.
+const FullTurns = 41
+
 // Size is the size of a run.
 type Size struct {
 	Turns    int // of the scenarios that take turns
@@ -58,7 +61,7 @@ func (s *Scenario) rounds(size Size) int {
 	if s.Turns {
 		return size.Turns
 	}
-	return pick(size, s.FullRounds, 1)
+	return pick(size, max(1, s.FullRounds*size.Turns/FullTurns), 1)
 }
 
 // Chosen returns the contenders of a run.
