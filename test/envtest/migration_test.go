@@ -186,7 +186,6 @@ func TestOnlyThePrimaryLeaseIsProtected(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		//lint:ignore SA1019 as in the guide
 		both := &rl.MultiLock{Primary: w.leaseLock("young"), Secondary: inRedis}
 		if !leaseFirst {
 			both.Primary, both.Secondary = both.Secondary, both.Primary

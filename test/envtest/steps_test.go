@@ -41,7 +41,6 @@ func leaseAndRedis(cfg *rest.Config, opts ctrl.Options, leases *redlock.Manager,
 	opts.LeaderElectionReleaseOnCancel = true
 	opts.BaseContext = lock.BaseContext // ends the work as soon as the lease in Redis is lost
 	opts.LeaderElectionID = name        // for leader_election_master_status
-	//lint:ignore SA1019 deprecated only because the locks that it was once made for are gone
 	opts.LeaderElectionResourceLockInterface = &rl.MultiLock{Primary: lease, Secondary: lock} // in this order
 	mgr, err := ctrl.NewManager(cfg, opts)
 	if err != nil {
