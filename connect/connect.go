@@ -35,8 +35,6 @@ import (
 type Connection struct {
 	*redlock.Manager
 	Nodes []Node
-
-	sockets sockets
 }
 
 // Node is one Redis of a Connection.
@@ -70,7 +68,7 @@ func Open(c Config) (*Connection, error) {
 	conn := new(Connection)
 	var nodes []redlock.Node
 	for _, a := range addresses {
-		client, err := c.newClient(a, s, &conn.sockets)
+		client, err := c.newClient(a, s)
 		if err != nil {
 			return nil, errors.Join(err, conn.closeClients())
 		}
@@ -89,7 +87,6 @@ func (c *Connection) Close() error {
 }
 
 func (c *Connection) closeClients() (failed error) {
-	c.sockets.close()
 	for _, n := range c.Nodes {
 		if err := n.Client.Close(); !errors.Is(err, redis.ErrClosed) && !errors.Is(err, net.ErrClosed) {
 			failed = errors.Join(failed, err)
@@ -116,7 +113,7 @@ const (
 	maxIdleTime = 25 * time.Second
 )
 
-func (c *Config) newClient(a address, s *secrets, open *sockets) (redis.UniversalClient, error) {
+func (c *Config) newClient(a address, s *secrets) (redis.UniversalClient, error) {
 	credentials, err := c.credentials(a, s)
 	if err != nil {
 		return nil, err
@@ -135,7 +132,7 @@ func (c *Config) newClient(a address, s *secrets, open *sockets) (redis.Universa
 		timeout = max(sentinelTimeout, c.Manager.OperationTimeout)
 		o.ReadTimeout, o.DialTimeout, o.MaxRetries, o.OnConnect = timeout, 2*timeout, -1, s.authenticateAtSentinel
 	}
-	o.Dialer = (&dialer{address: a, secrets: s, sockets: open, serverName: c.ServerName, timeout: timeout}).dial
+	o.Dialer = (&dialer{address: a, secrets: s, serverName: c.ServerName, timeout: timeout}).dial
 	client := redis.NewUniversalClient(o)
 	if cluster, ok := client.(*redis.ClusterClient); ok {
 		cluster.OnNewNode(func(node *redis.Client) { node.AddHook(handshake{a.tls}) })

@@ -19,7 +19,6 @@ import (
 type dialer struct {
 	address
 	secrets    *secrets
-	sockets    *sockets
 	serverName string
 	timeout    time.Duration
 }
@@ -45,7 +44,7 @@ func (d *dialer) dialAs(ctx context.Context, addr, serverName string) (net.Conn,
 	if d.socket {
 		network = "unix"
 	}
-	raw, err := d.sockets.dial(ctx, network, addr)
+	raw, err := new(net.Dialer).DialContext(ctx, network, addr)
 	if err != nil || !d.tls {
 		return raw, err
 	}

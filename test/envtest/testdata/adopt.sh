@@ -16,7 +16,7 @@ cp -r "$top/test/envtest/testdata/operator" "$work/before"
 cd "$work/before"
 cp "$top/go.sum" .
 printf 'module example.com/operator\ngo 1.25.0\nrequire sigs.k8s.io/controller-runtime v0.23.0\n' >go.mod
-printf 'require github.com/redis/go-redis/v9 v9.19.0\n' >>go.mod
+printf 'require github.com/redis/go-redis/v9 v9.20.1\n' >>go.mod
 printf 'package main\nimport _ "github.com/redis/go-redis/v9"\n' >cache.go
 go mod tidy
 pins() { { grep -E '^(go|toolchain) ' go.mod; go list -e -m -f '{{.Path}} {{.Version}}' all; } | sort; }
