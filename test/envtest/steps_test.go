@@ -39,8 +39,8 @@ func leaseAndRedis(cfg *rest.Config, opts ctrl.Options, leases *redlock.Manager,
 	}
 	opts.LeaderElection = true
 	opts.LeaderElectionReleaseOnCancel = true
-	opts.BaseContext = lock.BaseContext // ends the work as soon as the lease in Redis is lost
-	opts.LeaderElectionID = name        // for leader_election_master_status
+	opts.BaseContext = lock.BaseContext                                                       // ends the work as soon as the lease in Redis is lost
+	opts.LeaderElectionID = name                                                              // for leader_election_master_status
 	opts.LeaderElectionResourceLockInterface = &rl.MultiLock{Primary: lease, Secondary: lock} // in this order
 	mgr, err := ctrl.NewManager(cfg, opts)
 	if err != nil {
