@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
@@ -51,7 +52,7 @@ func (f *Flags) Open(ctx context.Context, log logr.Logger) (*Connection, error) 
 
 // OpenWithoutPing is like Open, but does not check whether Redis can be reached.
 func (f *Flags) OpenWithoutPing(log logr.Logger) (*Connection, error) {
-	redis.SetLogger(redisLogger{log})
+	redisLog.Store(&log)
 	c := &Connection{Timeout: f.config.Manager.OperationTimeout}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	if err := c.open(f, log); err != nil {
@@ -96,8 +97,16 @@ func (c *Connection) Close() {
 }
 
 // redisLogger is the logger of go-redis. It logs connection errors at a high level, because the commands return them too.
-type redisLogger struct{ log logr.Logger }
+type redisLogger struct{}
 
-func (l redisLogger) Printf(_ context.Context, format string, v ...any) {
-	l.log.V(1).Info(fmt.Sprintf(format, v...))
+// redisLog is replaced instead of the logger of go-redis, which its lower versions do not guard.
+var redisLog atomic.Pointer[logr.Logger]
+
+func init() {
+	redisLog.Store(new(logr.Logger))
+	redis.SetLogger(redisLogger{})
+}
+
+func (redisLogger) Printf(_ context.Context, format string, v ...any) {
+	redisLog.Load().V(1).Info(fmt.Sprintf(format, v...))
 }
