@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -66,6 +67,9 @@ func run(p plan, verbose bool) (timeline string, faults []string) {
 	background.Wait()
 	time.Sleep(p.maxTTL() + time.Second)
 	w.judge.checkNothingIsLeft()
+	for _, l := range slices.Concat(w.links...) {
+		l.Cut() // go-redis before v9.23 leaves a connection whose handshake has failed to the garbage collector
+	}
 	for _, n := range w.nodes {
 		n.Close()
 	}
