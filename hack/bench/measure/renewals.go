@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/hack/bench/contender"
+	"github.com/ndyakov/go-redlock/hack/bench/stat"
 )
 
 // renewalsAndHandovers measures the handovers of succession, and ten times as many renewals of one lease.
@@ -30,6 +31,10 @@ func renewalsAndHandovers(ctx context.Context, t Task) (result Result, err error
 		begin := time.Now()
 		err = m.Extend(ctx, t.TTL)
 		result.Samples["renewal"] = append(result.Samples["renewal"], float64(time.Since(begin)))
+	}
+	result.Values = make(map[string]float64)
+	for key, samples := range result.Samples {
+		result.Values[key] = stat.Percentile(samples, 50)
 	}
 	return result, errors.Join(err, m.Unlock(ctx))
 }

@@ -82,8 +82,8 @@ var limits = []Limit{
 	{"elections-led", contender.OursElection, "not begun", none},
 	{"elections-handover-3", contender.OursElection, "p50", times(1, contender.Etcd)},
 	{"elections-handover-100", contender.OursElection, "p50", times(1.5, contender.Etcd)},
-	{"lock-delay", contender.OursDelayed, "handover p50", times(1.1, contender.OursFenced)},
-	{"lock-delay", contender.OursDelayed, "renewal p50", times(1.1, contender.OursFenced)},
+	{"lock-delay", contender.OursDelayed, "handover to plain", atMost(1.1)},
+	{"lock-delay", contender.OursDelayed, "renewal to plain", atMost(1.1)},
 	{"slow-elections", contender.OursElection, "lost", none},
 	{"slow-elections", contender.OursElection, "not begun", none},
 }

@@ -78,13 +78,15 @@ func electionScenarios() []*Scenario {
 	return append(all, &Scenario{
 		Name: "lock-delay", Title: "the cost of the lock delay",
 		About:      "Fenced leases with and without the lock delay of elections, on a Redis that syncs every write. Handovers are between 3 Managers.",
-		Contenders: []string{contender.OursFenced, contender.OursDelayed}, Stores: stores, FullRounds: 15,
+		Contenders: []string{contender.OursFenced, contender.OursDelayed}, Stores: stores, Floor: contender.OursFenced, FullRounds: 41,
 		Task: func(s Size) measure.Task {
 			return measure.Task{Kind: "renewals", Count: 3, Hold: 20 * time.Millisecond, Repeat: pick(s, 20, 100), Window: 6 * time.Second, Settings: electionDefaults}
 		},
 		Columns: []report.Column{
 			{Head: "handover p50", Key: "handover", How: report.P50, Unit: report.Time},
 			{Head: "renewal p50", Key: "renewal", How: report.P50, Unit: report.Time},
+			{Head: "handover to plain", Key: "handover", How: report.Ratio, Unit: report.Times},
+			{Head: "renewal to plain", Key: "renewal", How: report.Ratio, Unit: report.Times},
 		},
 	}, &Scenario{
 		Name: "slow-elections", Title: "a round trip of 10 ms, 10 000 elections",
