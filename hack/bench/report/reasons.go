@@ -17,6 +17,9 @@ var reasons = map[limitName]string{
 		"long scripts of the lock delay. In a CPU profile of the client, allocation and the scanning of 20 000 new stacks take the most time.",
 	{"elections-handover-100", contender.OursElection, "p50"}: "every follower is woken and reads who leads, and here all share 2 cores " +
 		"with the server. In a CPU profile their commands and system calls take most of the time. etcd wakes one candidate.",
+	{"lock-delay", contender.OursDelayed, "handover to plain"}: "the release and each acquisition also read the record, the timer and " +
+		"the replication ID. By the server's commandstats a script then takes 150 us instead of 60. Scripts with only these reads and " +
+		"the writes, and none of the rules, already cost a handover about 10 %.",
 }
 
 const slowMachine = "of 0.9 ms, 0.6 ms pass until the message of the release arrives, because the server and the client have slept for " +
