@@ -217,7 +217,7 @@ func (j *judge) observed(p *process, l election.Leader) {
 	if value > 0 && epoch != l.Epoch {
 		j.fault("%s observed the value %q in epoch %d", p.name, l.Advertised, l.Epoch)
 	}
-	if last.Identity == l.Identity && last.Epoch == l.Epoch && value < last.next {
+	if last.Identity == l.Identity && last.Epoch == l.Epoch && value < last.next && !j.w.plan.forgetful { // a rollback undoes Proclaim
 		j.fault("%s observed the value %q after value %d was stored", p.name, l.Advertised, last.next)
 	}
 	if s := j.stored[l.Identity]; s.epoch == l.Epoch && s.at.Before(time.Now()) { // the next read begins later
