@@ -68,8 +68,8 @@ var mutants = []mutant{
 		"	all := s.last.Suspended() > suspendThreshold\n",
 		"	all := false\n"}},
 	{"the lease is held while it is being released", "redlock.TestNothingIsHeldFromTheStartOfUnlock", "redlock/release.go", []string{
-		"	t, s, was := l.endForRelease()\n",
-		"	t, s := l.current()\n	was := l.reporter.holdTime(l)\n	defer l.endForRelease()\n"}},
+		"	t, s, was := l.endForRelease()\n	if s == idle",
+		"	t, s := l.current()\n	was := l.reporter.holdTime(l)\n	defer l.endForRelease()\n	if s == idle"}},
 
 	// Exclusion: servers that restart empty.
 	{"the restart guard trusts a clock that was set forward", "redlock.TestGuardDoesNotTrustTheClockOfARestartedServer", "redlock/guard.go", []string{
@@ -115,16 +115,14 @@ var mutants = []mutant{
 		"and false then"}},
 
 	// Exclusion: the work of leaders.
-	{"the lease is released before the work has ended", "election.TestStopKeepsTheLeaseUntilTheWorkHasReturned", "election/term.go", []string{
+	{"the lease is released before the work has ended", "election.TestStopKeepsTheLeaseUntilTheWorkHasReturned", "election/check.go", []string{
 		"	case <-t.lock.Lost():\n	case <-t.returned.Done():\n",
 		"	case <-t.lock.Lost():\n	default:\n"}},
 	{"the lease is not renewed while the work ends", "election.TestStopKeepsTheLeaseUntilTheWorkHasReturned", "election/term.go", []string{
 		"	// 2. Keep the lease",
 		"	t.lock.StopRenewing()\n	// 2. Keep the lease"}},
 	{"a new term begins before the old work has ended", "test/sim.TestPlans", "election/campaign.go", []string{
-		"	if t.returned.Err() == nil {\n		e.observe(working, w)\n	}\n",
-		"	_ = working\n",
-		"	<-t.returned.Done()\n",
+		"	e.observeUntil(ctx, w, t.returned)\n	<-t.returned.Done()\n",
 		""}},
 	{"the work does not learn of a loss", "test/sim.TestPlans", "election/term.go", []string{
 		"		t.cancel(ErrLost)\n",
