@@ -4,6 +4,10 @@ import "github.com/ndyakov/go-redlock/hack/bench/contender"
 
 // reasons explain missed limits, by scenario, contender and metric. The page shows a reason only while its limit is missed.
 var reasons = map[limitName]string{
+	{"pairs-1", contender.Ours, "to the floor"}:       handOff,
+	{"pairs-1", contender.OursFenced, "to the floor"}: handOff + " It also has no fencing token, which needs a script.",
+	{"replica-pairs", contender.Ours, "to the floor"}: handOff,
+
 	{"handover-1", contender.Ours, "p50"}:    slowMachine,
 	{"handover-10", contender.Ours, "p50"}:   slowMachine,
 	{"handover-100", contender.Ours, "p50"}:  slowMachine,
@@ -21,6 +25,9 @@ var reasons = map[limitName]string{
 		"the replication ID. By the server's commandstats a script then takes 150 us instead of 60. Scripts with only these reads and " +
 		"the writes, and none of the rules, already cost a handover about 10 %.",
 }
+
+const handOff = "each command is handed to the goroutine that batches for its node, and the answer is handed back. In a CPU profile, " +
+	"waking threads takes 14 % of the time. The floor sends in the caller's goroutine."
 
 const slowMachine = "of 0.9 ms, 0.6 ms pass until the message of the release arrives, because the server and the client have slept for " +
 	"20 ms and have to be woken. The acquisition takes 0.3 ms. So the limit depends on the machine: compare rueidislock, which waits " +
