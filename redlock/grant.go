@@ -90,7 +90,7 @@ func (a *acquisition) OnReply(c *transport.Command, v any, err error) {
 	g, err := parseGrant(c, report.Result, err, a.m.cfg.RetryDelay)
 	g.delayed = report.Why
 	p := a.m.peers[c.Node]
-	a.t.lease.createAnswered(c.Node, c, err == nil && !g.ok && p.SendsOnce(), err)
+	a.t.lease.createAnswered(c.Node, c, err == nil && !g.ok && p.SentOnce(c), err)
 	if err == nil && (g.ok || report.Unconfirmed) {
 		err = c.Unconfirmed()
 	}

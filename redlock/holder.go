@@ -132,7 +132,7 @@ func (m *Manager) TTL(ctx context.Context, key string) (time.Duration, error) {
 func prepareTTL(key string) func(*peer, *transport.Command) {
 	keys := []any{key}
 	return func(p *peer, c *transport.Command) {
-		if !p.IsCluster() && p.SendsOnce() {
+		if !p.IsCluster() && p.CanProcess() {
 			c.Plain("PTTL", key)
 		} else {
 			c.CallScript(wire.ReadTTL, keys)

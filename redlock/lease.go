@@ -93,6 +93,9 @@ func (l *lease) createAnswered(i int, c *transport.Command, denied bool, err err
 	}
 	n.createCommand = nil
 	n.answered++
+	if c.Repeated() {
+		n.lostCreates++
+	}
 	switch {
 	case denied:
 		n.create = createRefused

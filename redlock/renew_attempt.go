@@ -74,17 +74,17 @@ func (a *renewAttempt) OnReply(c *transport.Command, v any, err error) {
 			if err == nil {
 				a.t.lease.setGuardPassed(c.Node)
 			}
-			a.recordAnswer(c.Node, true, err)
+			a.recordAnswer(c, true, err)
 		})
 		return
 	}
-	a.recordAnswer(c.Node, yes, err)
+	a.recordAnswer(c, yes, err)
 }
 
-func (a *renewAttempt) recordAnswer(node int, yes bool, err error) {
-	t := a.t
+func (a *renewAttempt) recordAnswer(c *transport.Command, yes bool, err error) {
+	t, node := a.t, c.Node
 	t.l.mu.Lock()
-	if !t.l.m.peers[node].SendsOnce() || err != nil && !transport.NotExecuted(err) && !isGuarded(err) {
+	if !t.l.m.peers[node].SentOnce(c) || err != nil && !transport.NotExecuted(err) && !isGuarded(err) {
 		t.noteMayArrive(node, a)
 	}
 	a.nodes[node].answered = true

@@ -113,7 +113,7 @@ func (u *undoPhase) OnReply(c *transport.Command, v any, err error) {
 	r := &u.nodes[i]
 	report := reportOf(v)
 	deleted := report.Result == int64(1)
-	if c == &u.commands[i] { // before a repeated one the next term may have begun
+	if c == &u.commands[i] && !c.Repeated() { // before a repeated one the next term may have begun
 		r.nonce = report.Nonce
 	}
 	settled := u.l.releaseAnswered(i, r.create, deleted && (r.create != createPending || p.SendsOnce()), err)
@@ -121,7 +121,7 @@ func (u *undoPhase) OnReply(c *transport.Command, v any, err error) {
 	overtook := !settled && err == nil && r.stage == releaseSent
 	if deleted {
 		r.result = keyDeleted
-	} else if again {
+	} else if r.result == keyNotFound && (again || c.Repeated()) {
 		r.result = keyUnknown
 	}
 	if overtook {

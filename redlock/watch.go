@@ -193,7 +193,7 @@ func (w *Watch) waitSubscribed(ctx context.Context) {
 // countWaiters asks a single node how many clients are waiting, unless that is known. It does not wait for the answer.
 func (w *Watch) countWaiters() {
 	p := w.m.peers[0]
-	if w.counted || w.m.Mode() != ModeSingle || !p.SendsOnce() || !w.heard.Notices().Subscribed {
+	if w.counted || w.m.Mode() != ModeSingle || !p.CanProcess() || !w.heard.Notices().Subscribed {
 		return
 	}
 	w.counted = true

@@ -3,6 +3,8 @@
 package servers
 
 import (
+	"context"
+	"fmt"
 	"sync"
 	"testing"
 	"time"
@@ -12,18 +14,6 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
-
-// patientManager returns a Manager whose commands do not time out on a busy machine.
-func patientManager(t *testing.T, client *redis.Client) *redlock.Manager {
-	t.Helper()
-	t.Cleanup(func() { _ = client.Close() })
-	m, err := redlock.NewWithConfig(redlock.Config{Expiry: 5 * time.Minute, OperationTimeout: 10 * time.Second}, client)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = m.Close() })
-	return m
-}
 
 // fillPools leaves several idle connections in the pool for single commands, and in that for pipelines.
 func fillPools(t *testing.T, client *redis.Client) {
@@ -39,43 +29,68 @@ func fillPools(t *testing.T, client *redis.Client) {
 	group.Wait()
 }
 
+// Each operation has one attempt, and meets a pool full of closed connections: alone, and in pipelines.
 func TestClosedIdleTLSConnectionsCostNoOperation(t *testing.T) {
 	t.Parallel()
-	s := redistest.Start(t, redistest.WithTLS(redistest.NewCertificates(t)))
-	var locksByClient [][]*redlock.Lock
-	options := []*redis.Options{{Protocol: 2, ConnMaxIdleTime: 3 * time.Second}}
-	if redis.Version() >= "9.23" { // earlier ones never notice that a TLS connection is closed
-		options = append(options, &redis.Options{}, &redis.Options{MaxRetries: -1})
-	}
-	for _, o := range options {
-		o.Addr, o.TLSConfig = s.Addr(), s.TLS()
-		client := redis.NewClient(o)
-		m, locks := patientManager(t, client), make([]*redlock.Lock, 20)
-		for i := range locks {
-			locks[i] = m.NewLock(redistest.Key(t))
-			if err := locks[i].TryLock(t.Context()); err != nil {
+	for name, open := range map[string]func(*redistest.Server) redis.UniversalClient{
+		"RESP3": func(s *redistest.Server) redis.UniversalClient {
+			return redis.NewClient(&redis.Options{Addr: s.Addr(), TLSConfig: s.TLS()})
+		},
+		"RESP2": func(s *redistest.Server) redis.UniversalClient {
+			return redis.NewClient(&redis.Options{Addr: s.Addr(), TLSConfig: s.TLS(), Protocol: 2, MaxRetries: -1})
+		},
+		"Cluster": func(s *redistest.Server) redis.UniversalClient {
+			config := s.TLS()
+			config.ServerName = "127.0.0.1"
+			return redis.NewClusterClient(&redis.ClusterOptions{TLSConfig: config, ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) {
+				return []redis.ClusterSlot{{End: 16383, Nodes: []redis.ClusterNode{{Addr: s.Addr()}}}}, nil
+			}})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := redistest.Start(t, redistest.WithTLS(redistest.NewCertificates(t)))
+			client := open(s)
+			defer func() { _ = client.Close() }()
+			m, err := redlock.NewSingle(client, redlock.Config{Expiry: 5 * time.Minute, OperationTimeout: 10 * time.Second, Attempts: 1})
+			if err != nil {
 				t.Fatal(err)
 			}
-		}
-		locksByClient = append(locksByClient, locks)
-		fillPools(t, client)
-	}
-	// The server closes them as after its timeout, which on a busy machine could also hit a connection in use.
-	if err := s.Client().ClientKillByFilter(t.Context(), "TYPE", "normal").Err(); err != nil {
-		t.Fatal(err)
-	}
-	time.Sleep(6 * time.Second) // go-redis trusts a connection for 5s
-	for i, locks := range locksByClient {
-		extend := func(l *redlock.Lock) {
-			if err := l.Extend(t.Context(), 10*time.Minute); err != nil {
-				t.Errorf("client %d: %v", i, err)
+			defer func() { _ = m.Close() }()
+			for _, n := range []int{1, 20} {
+				locks := make([]*redlock.Lock, n)
+				for i := range locks {
+					key := fmt.Sprintf("{%d-%d}", n, i)
+					if locks[i] = m.NewLock(key); i%2 == 1 {
+						locks[i] = m.NewLock(key, redlock.WithFencingToken(key+":fence"))
+					}
+				}
+				extend := func(l *redlock.Lock, ctx context.Context) error { return l.Extend(ctx, 10*time.Minute) }
+				for _, operation := range []func(*redlock.Lock, context.Context) error{(*redlock.Lock).TryLock, extend, (*redlock.Lock).Unlock} {
+					closeIdle(t, s, client)
+					var group sync.WaitGroup
+					for _, l := range locks {
+						group.Go(func() {
+							if err := operation(l, t.Context()); err != nil {
+								t.Error(err)
+							}
+						})
+					}
+					group.Wait()
+				}
 			}
-		}
-		extend(locks[0]) // alone, and then in pipelines
-		var group sync.WaitGroup
-		for _, l := range locks {
-			group.Go(func() { extend(l) })
-		}
-		group.Wait()
+		})
+	}
+}
+
+// closeIdle makes the server close the connections as after its timeout, which on a busy machine could also hit one in use.
+func closeIdle(t *testing.T, s *redistest.Server, client redis.UniversalClient) {
+	pooled, _ := client.(*redis.Client)
+	if cluster, ok := client.(*redis.ClusterClient); ok {
+		pooled, _ = cluster.MasterForKey(t.Context(), "any")
+	}
+	fillPools(t, pooled)
+	if closed, err := s.Client().ClientKillByFilter(t.Context(), "TYPE", "normal").Result(); err != nil || closed < 2 {
+		t.Fatalf("%d connections were closed: %v", closed, err)
 	}
 }

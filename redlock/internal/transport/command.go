@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -36,9 +35,7 @@ type Command struct {
 	sent      time.Time // zero: not sent yet, or to be sent again
 	withdrawn bool      // it will never be sent
 
-	// The sender's, for closed connections. They fill the padding behind withdrawn.
-	resends, maxResends uint8
-	argsRead            atomic.Bool
+	repeats, maxRepeats uint8 // the sender's, for broken connections
 }
 
 // Handler gets the reply to a command. OnReply is called once: with the answer, with an error, or with errNotSent
@@ -51,6 +48,18 @@ type Handler interface {
 type HandlerFunc func(c *Command, value any, err error)
 
 func (f HandlerFunc) OnReply(c *Command, v any, err error) { f(c, v, err) }
+
+// Repeated reports whether c was sent again after its connection broke. The earlier copy may have been executed, or still may be.
+// Only the Handler may call it.
+func (c *Command) Repeated() bool { return c.repeats > 0 }
+
+// reply ends c.
+func (c *Command) reply(value wire.Reply, err error) {
+	if err != nil && c.Repeated() {
+		err = Uncertain(err)
+	}
+	c.Handler.OnReply(c, value, err)
+}
 
 // Withdraw keeps c from being sent. It reports false if c has been sent already.
 func (c *Command) Withdraw() bool {
@@ -81,11 +90,13 @@ func (c *Command) markSent(now time.Time) error {
 	return nil
 }
 
-// markUnsent records that c has to be sent again, in another form.
+// markUnsent records that c has to be sent again. Unless a copy may have been executed, it can be withdrawn again.
 func (c *Command) markUnsent() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.sent = time.Time{}
+	if !c.Repeated() {
+		c.sent = time.Time{}
+	}
 }
 
 var (

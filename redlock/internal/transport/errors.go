@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"strings"
@@ -108,6 +109,11 @@ func isBrokenConnection(err error) bool {
 	var timeout net.Error
 	return err != nil && !IsReply(err) && !NotExecuted(err) &&
 		!errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) && !(errors.As(err, &timeout) && timeout.Timeout())
+}
+
+// isClosedByPeer tells the errors of a broken connection from those of hooks and certificates.
+func isClosedByPeer(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, new(*net.OpError))
 }
 
 // IsPermanent reports whether another attempt would fail in the same way.

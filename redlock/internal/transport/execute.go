@@ -54,7 +54,7 @@ func (s *sender) execute(commands []*Command) {
 func (s *sender) pipelineOf(ctx context.Context, p pipeliner, commands []*Command) redis.Pipeliner {
 	pipe := p.Pipeline()
 	for _, c := range commands {
-		_ = pipe.Process(ctx, s.forClient(c))
+		_ = pipe.Process(ctx, noRetry{c.cmd})
 		if c.ttl != nil {
 			_ = pipe.Process(ctx, noRetry{c.ttl})
 		}
@@ -71,15 +71,15 @@ func (s *sender) executeOne(ctx context.Context, node Processor, c *Command) {
 		s.deliver(c, v, err)
 		return
 	}
-	err := node.Process(ctx, s.forClient(c))
+	err := node.Process(ctx, noRetry{c.cmd})
 	if c.ttl != nil && errors.Is(c.cmd.Err(), redis.Nil) {
 		_ = node.Process(ctx, noRetry{c.ttl})
 	}
 	s.complete(c, err)
 }
 
-// complete passes on the reply to c, or sends c again: a script that the server does not know, in full; a read whose
-// connection broke, or a command that was not written, over another connection. The error is that of the whole batch.
+// complete passes on the reply to c, or sends c again: a script that the server does not know, in full; a command whose
+// connection broke, over another one. The error is that of the whole batch.
 func (s *sender) complete(c *Command, batchErr error) {
 	v, err := c.cmd.Result()
 	if err == nil && v == nil {
@@ -88,14 +88,9 @@ func (s *sender) complete(c *Command, batchErr error) {
 	switch {
 	case c.script != nil && hasCode(err, "NOSCRIPT"):
 		c.cmd, c.script = evalCommand(c.script, c.cmd), nil
-	case s.metClosedConnection(c, err) && s.takeResend(c):
+	case isBrokenConnection(err) && s.takeRepeat(c, err):
+		c.cmd.SetVal(nil)
 		c.cmd.SetErr(nil)
-	case c.Retryable && isBrokenConnection(err):
-		c.Retryable = false
-		c.cmd = redis.NewCmd(c.Ctx, c.cmd.Args()...)
-		if c.isScript() {
-			c.cmd.SetFirstKeyPos(3)
-		}
 	default:
 		s.deliver(c, v, err)
 		return
@@ -110,6 +105,7 @@ func (s *sender) deliver(c *Command, v any, err error) {
 	}
 	isAnswer := err == nil || IsReply(err)
 	s.health.noteResult(isAnswer)
+	s.failing.Store(!isAnswer)
 	if s.answering.Load() != isAnswer {
 		s.answering.Store(isAnswer)
 		if isAnswer {
@@ -134,7 +130,7 @@ func (s *sender) deliver(c *Command, v any, err error) {
 		s.submit(c)
 		return
 	}
-	c.Handler.OnReply(c, v, err)
+	c.reply(v, err)
 }
 
 // sendContexts makes the contexts under which commands are sent. They last for one OperationTimeout at least, as long

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
@@ -45,6 +46,7 @@ type Node struct {
 	Options
 	client   Client
 	cluster  clusterClient // nil for other clients
+	tls      bool          // see usesTLS
 	contexts *sendContexts
 	sender   *sender
 	health   health
@@ -57,7 +59,7 @@ type Node struct {
 
 // New returns a Node that uses client.
 func New(client Client, o Options) *Node {
-	n := &Node{Options: o, client: client, contexts: newSendContexts(o.Timeout)}
+	n := &Node{Options: o, client: client, tls: usesTLS(client), contexts: newSendContexts(o.Timeout)}
 	n.cluster, _ = client.(clusterClient)
 	n.sender = n.newSender()
 	return n
@@ -73,9 +75,11 @@ func (n *Node) Submit(c *Command) {
 		return
 	}
 	ok := n.Spawn(func() {
-		to := n.sender
-		if primary := n.PrimaryOf(c.key()); primary != nil {
-			to = n.senderTo(primary)
+		to := n.senderFor(c.key())
+		if to.failing.Load() { // the Cluster may have failed over since the reload that followed the failure
+			n.reloadState()
+			backoff.Sleep(n.Closing, n.Timeout/10)
+			to = n.senderFor(c.key())
 		}
 		to.submit(c)
 	})
@@ -98,10 +102,15 @@ func (n *Node) PrimaryOf(key string) (primary *redis.Client) {
 
 // onNoAnswer is called when a command got no answer. Another server may have taken the place of the node.
 func (n *Node) onNoAnswer() {
-	if r, ok := n.client.(interface{ ReloadState(context.Context) }); ok {
-		r.ReloadState(context.Background()) // otherwise the client reloads it once a minute
-	}
+	n.reloadState()
 	n.OnNoAnswer()
+}
+
+// reloadState makes a Cluster client ask for the primaries, in the background. By itself it does so once a minute.
+func (n *Node) reloadState() {
+	if r, ok := n.client.(interface{ ReloadState(context.Context) }); ok {
+		r.ReloadState(context.Background())
+	}
 }
 
 func (n *Node) newSender() *sender {
@@ -120,7 +129,12 @@ func (n *Node) newSender() *sender {
 	return s
 }
 
-func (n *Node) senderTo(primary *redis.Client) *sender {
+// senderFor returns the sender to the primary of a Cluster that has key.
+func (n *Node) senderFor(key string) *sender {
+	primary := n.PrimaryOf(key)
+	if primary == nil {
+		return n.sender
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s := n.senders[primary]
@@ -139,11 +153,17 @@ func (n *Node) senderTo(primary *redis.Client) *sender {
 // to other users of the client, and no batch has to wait for a connection.
 func batchesOver(c *redis.Client) int { return min(max(c.Options().PoolSize/2, 1), maxInFlight) }
 
-// SendsOnce reports whether the client can be kept from repeating a command.
-func (n *Node) SendsOnce() bool {
+// CanProcess reports whether the client can send any command, and can be kept from repeating it.
+func (n *Node) CanProcess() bool {
 	_, ok := n.client.(Processor)
 	return ok
 }
+
+// SendsOnce reports whether no write is ever repeated, by the client or by the sender.
+func (n *Node) SendsOnce() bool { return n.CanProcess() && !n.tls }
+
+// SentOnce reports whether the reply to c is that of its only copy. Only the Handler of c may call it.
+func (n *Node) SentOnce(c *Command) bool { return n.CanProcess() && !c.Repeated() }
 
 // CheckScripts runs a script that does nothing. It calls then with nil, or with
 // the reason why scripts do not run there. A plain acquisition needs no script, but without scripts its lease could be

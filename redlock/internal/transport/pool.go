@@ -3,10 +3,7 @@ package transport
 import (
 	"context"
 	"errors"
-	"io"
 	"reflect"
-	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -22,46 +19,33 @@ const (
 	discardInterval = time.Second
 )
 
-// watched is a command that records whether its arguments were read. If they were not, it cannot have been written.
-type watched struct {
-	noRetry
-	read *atomic.Bool
-}
-
-func (w watched) Args() []any        { w.read.Store(true); return w.Cmd.Args() }
-func (w watched) Clone() redis.Cmder { w.read.Store(true); return w.Cmd.Clone() }
-
-// forClient returns c as the client gets it.
-func (s *sender) forClient(c *Command) redis.Cmder {
-	if !s.usesTLS() {
-		return noRetry{c.cmd}
-	}
-	c.argsRead.Store(false)
-	return watched{noRetry{c.cmd}, &c.argsRead}
-}
-
-func (s *sender) usesTLS() bool { return s.pooled != nil && s.pooled.Options().TLSConfig != nil }
-
-// metClosedConnection reports whether c failed on a connection that the server had closed, before any of it was written. The pool
-// skips such connections only without TLS. With TLS the client notices them later, and fails the command.
-func (s *sender) metClosedConnection(c *Command, err error) bool {
-	if err == nil || !s.usesTLS() || !errors.Is(err, io.EOF) {
+// usesTLS reports whether a client has TLS in its options. Its pool then does not notice that a server has closed a connection.
+func usesTLS(client Client) bool {
+	switch c := client.(type) {
+	case *redis.Client:
+		return c.Options().TLSConfig != nil
+	case *redis.ClusterClient:
+		return c.Options().TLSConfig != nil
+	default:
 		return false
 	}
-	// A hook may have read the arguments. For a pipeline, the error names the step before the write.
-	return !c.argsRead.Load() || strings.Contains(err.Error(), "pipeline push drain")
 }
 
-// takeResend reports whether c may try another connection: once for each that was idle at its first failure, and a new one.
-func (s *sender) takeResend(c *Command) bool {
-	if c.resends == 0 {
+// takeRepeat reports whether c, whose connection broke, may try another one. With TLS it was probably closed while it was idle, and
+// so were the others: c may try each of them, and a new one.
+func (s *sender) takeRepeat(c *Command, err error) bool {
+	switch {
+	case c.Repeated():
+	case s.tls && s.pooled != nil && isClosedByPeer(err):
 		single, pipelined := idleConnections(s.pooled)
-		c.maxResends = uint8(max(single, pipelined)) + 1
+		c.maxRepeats = uint8(max(single, pipelined)) + 1
+	case c.Retryable:
+		c.maxRepeats = 1
 	}
-	if c.resends == c.maxResends {
+	if c.repeats == c.maxRepeats {
 		return false
 	}
-	c.resends++
+	c.repeats++
 	return true
 }
 

@@ -29,7 +29,7 @@ func (c *Command) TTL(unknown time.Duration) time.Duration {
 	return unknown
 }
 
-// Plain makes c a command whose last argument is its key. It needs a client with Process: see Node.SendsOnce.
+// Plain makes c a command whose last argument is its key. It needs a client with Process: see Node.CanProcess.
 func (c *Command) Plain(args ...wire.Arg) {
 	c.cmd = redis.NewCmd(c.Ctx, args...)
 	c.cmd.SetFirstKeyPos(int8(len(args) - 1))

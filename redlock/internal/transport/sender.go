@@ -55,6 +55,7 @@ type sender struct {
 	clientBatches bool          // every command is sent alone, because the client batches them
 
 	answering atomic.Bool // the node answered the last command
+	failing   atomic.Bool // it did not; at first neither is set
 	batching  atomic.Bool // the last batch had more than one command
 
 	discarded atomic.Pointer[time.Time] // when discardIdle last ran
@@ -94,7 +95,7 @@ func (s *sender) submit(c *Command) {
 func reject(why error, commands ...*Command) {
 	go func() {
 		for _, c := range commands {
-			c.Handler.OnReply(c, nil, why)
+			c.reply(nil, why)
 		}
 	}()
 }
@@ -151,7 +152,7 @@ func (s *sender) sendBatches() {
 	b := batch{commands: few[:0]}
 	for s.next(&b) {
 		for _, r := range b.rejected {
-			r.c.Handler.OnReply(r.c, nil, r.why)
+			r.c.reply(nil, r.why)
 		}
 		if len(b.commands) > 0 {
 			s.execute(b.commands)

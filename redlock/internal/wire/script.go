@@ -17,9 +17,9 @@ type Reply = any
 // The digests are constants because a program in strict FIPS mode (GODEBUG=fips140=only) must not compute SHA-1. A test
 // compares them with the texts.
 var (
-	Acquire  = load("8f61d0d8595f60a65da9917fd91a096fef8e50da", "counter", "acquire")
-	Propose  = load("b65bfa818549598ef0c7fc787b0f59ca2e2a1183", "counter", "propose")
-	Agree    = load("a01e8846eced761cb836261b98eaee1bf5e27f2b", "counter", "agree")
+	Acquire  = load("d119c8acd9765d6b63326a7b1f8868a9dd7dc14b", "counter", "acquire")
+	Propose  = load("c65f6991a7e0ac2b56b9a073e9b6181c64ff9d65", "counter", "propose")
+	Agree    = load("e4ae339a0a23b0fb1abaaea6bc980cabba1fd9c4", "counter", "agree")
 	Renew    = load("19aa9400ea9ac1b1bf3d84a78382eaf58975b418", "renew")
 	Release  = load("6a642e45cf0000336ad9d8fde0a79062cb73e030", "release")
 	Metadata = load("7e04d6dbee2ed26b12f585b4a24b0ec7e3dcb4e9", "metadata")
@@ -36,8 +36,8 @@ var (
 
 // Delayed has the variants of scripts for a lease with a lock delay. They take Evidence, and return a Report.
 var Delayed = map[*Script]*Script{
-	Acquire: load("0948d198695daeaefd7268eb88149730ddda4c88", "counter", "history", "delay", "acquire", "delay_acquire"),
-	Propose: load("7b56914850b31ccef508e393b37dd8a99422b6e8", "counter", "history", "delay", "propose", "delay_acquire"),
+	Acquire: load("398497bb5ef37d5ede41d6373974172be2892187", "counter", "history", "delay", "acquire", "delay_acquire"),
+	Propose: load("797f81776537adad949fb4d087617da38c171697", "counter", "history", "delay", "propose", "delay_acquire"),
 	Release: load("267be4034f60c846f67d4ef8a8965e3704fc8c90", "counter", "history", "delay", "release", "delay_release"),
 	Read:    load("db0fcbd393e7127d7bdd483cfb8eff4ff7142538", "counter", "delay", "read", "delay_read"),
 }

@@ -7,6 +7,7 @@ local held = redis.pcall('GET', KEYS[1])
 if type(held) == 'table' then return held end
 if held then
   if string.sub(held, 1, 40) ~= ARGV[1] then return redis.call('PTTL', KEYS[1]) end
+  redis.call('SET', KEYS[1], held, 'KEEPTTL') -- WAIT proves nothing without a write
   return string.match(held, '^%x+[:!](%d+)')
 end
 

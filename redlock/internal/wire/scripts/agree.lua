@@ -8,6 +8,7 @@ if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end
 local last = counter()
 if type(last) == 'table' then return last end
 local fence = string.match(held, '^%x+[:!](%d*)')
+if fence == ARGV[2] then redis.call('SET', KEYS[1], held, 'KEEPTTL') end -- WAIT proves nothing without a write
 if not less(last, ARGV[2]) then return fence == ARGV[2] and 1 or 0 end
 redis.call('SET', KEYS[2], ARGV[2])
 if fence ~= ARGV[2] then

@@ -7,6 +7,7 @@
 local held = redis.pcall('GET', KEYS[1])
 if type(held) == 'table' then return held end
 if held and string.sub(held, 1, 40) ~= ARGV[1] then return redis.call('PTTL', KEYS[1]) end
+if held then redis.call('SET', KEYS[1], held, 'KEEPTTL') end -- WAIT proves nothing without a write
 if held and string.match(held, '^%x+[:!](%d*)') == ARGV[5] then return ARGV[4] end
 local last = base(ARGV[4])
 if type(last) == 'table' or held then return last end
