@@ -1,6 +1,7 @@
 package election
 
 import (
+	"context"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/record"
@@ -24,6 +25,19 @@ type Leader struct {
 	// Transitions is the number of terms before this one. Without epochs, or with those of a Volatile Manager, it is the leader's own count.
 	Transitions int
 }
+
+// ReadLeader reads from Redis who leads, also without Run. If Redis has lost data or failed over, that begins the lock delay.
+func (e *Elector) ReadLeader(ctx context.Context) (Leader, error) {
+	h, held, err := e.candidate.Holder(ctx, e.cfg.LeaseDuration)
+	if !held {
+		return Leader{}, err
+	}
+	return leaderOf(h), nil
+}
+
+// NoteTerm tells a candidate of a term that it has not observed, and whose epoch is atMost or lower, so that it notices if Redis
+// forgets that term: see redlock.Witness.NoteLease.
+func (e *Elector) NoteTerm(atMost uint64) { e.candidate.NoteLease(atMost) }
 
 // leaderOf reads what a leader has stored with its lease.
 func leaderOf(h redlock.Holder) Leader {

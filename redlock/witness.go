@@ -24,6 +24,7 @@ type Witness struct {
 
 	mu       sync.Mutex
 	known    uint64        // the highest fencing token
+	heard    uint64        // see NoteLease
 	lastTTL  time.Duration // of the last term
 	nodes    []witnessed
 	hasAsked bool // for the rights that are missing
@@ -69,6 +70,17 @@ func (w *Witness) Holder(ctx context.Context, ttl time.Duration) (h Holder, held
 	})
 	w.noteToken(h.FencingToken)
 	return h, held, err
+}
+
+// NoteLease tells w of a lease that it has not seen itself, and whose fencing token is atMost or lower. If Redis has no record of
+// it, the lock delay begins, and later tokens exceed atMost. Otherwise nothing changes.
+func (w *Witness) NoteLease(atMost uint64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.heard = max(w.heard, atMost)
+	for i := range w.nodes {
+		w.nodes[i].expect = wire.ExpectSeen
+	}
 }
 
 // maxAdmitted is how many reads and acquisitions with a lock delay a Manager has in flight. Their scripts are long: thousands at
@@ -152,7 +164,7 @@ func (w *Witness) evidence(node int, ttl time.Duration) wire.Evidence {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	n := &w.nodes[node]
-	e := wire.Evidence{TTL: max(ttl, w.lastTTL), Seen: n.counter, Known: w.known, Expect: n.expect, ConfirmedRun: n.confirmedRun}
+	e := wire.Evidence{TTL: max(ttl, w.lastTTL), Seen: n.counter, Known: max(w.known, w.heard), Expect: n.expect, ConfirmedRun: n.confirmedRun}
 	if w.m.cfg.Volatile {
 		e.Expect = wire.ExpectAlways
 	}

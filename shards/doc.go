@@ -50,7 +50,8 @@
 //
 // A member that was paused may write after another one has begun to lead its shard. Only the storage can prevent that: it must
 // refuse an epoch that is lower than the highest one so far. When Redis loses its data, each shard has a lock delay: see
-// redlock.WithLockDelay. But until its next announcement a member does not know if others work with another number of shards.
+// redlock.WithLockDelay. Its next epoch may then skip numbers. But until its next announcement a member does not know if others work
+// with another number of shards.
 //
 // # Cost
 //

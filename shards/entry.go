@@ -16,6 +16,7 @@ type entry struct {
 	Identity string `json:"identity"`
 	Shards   int    `json:"shards"`            // Config.Shards
 	Leads    list   `json:"leads,omitempty"`   // shards whose lease it holds
+	Epoch    uint64 `json:"epoch,omitempty"`   // the highest of these shards
 	Wants    list   `json:"wants,omitempty"`   // assigned shards that it does not lead yet
 	Busy     list   `json:"busy,omitempty"`    // lost shards whose Work has not returned in time
 	Failed   list   `json:"failed,omitempty"`  // shards whose Work or FenceFloor has failed lately, or whose lease could not be acquired

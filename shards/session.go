@@ -115,7 +115,9 @@ func (s *session) refresh() time.Duration {
 		e := s.describe()
 		again = s.hasRequest(e) || e.Waiting != s.announced.Waiting
 	}
-	wait := min(jittered(s.cfg.RetryPeriod), time.Until(s.cache.nextExpiry())+time.Millisecond)
+	next := time.Now().Add(jittered(s.cfg.RetryPeriod))
+	s.readLate(s.view)
+	wait := min(time.Until(next), time.Until(s.cache.nextExpiry())+time.Millisecond)
 	if s.isEarly() {
 		wait = min(wait, time.Until(s.early))
 	}
@@ -143,6 +145,7 @@ func (s *session) announce() error {
 		v.assigned = nil
 	}
 	s.setView(v)
+	s.noteTerms(v)
 	if !v.isNew() {
 		s.early = time.Time{}
 	}
@@ -190,7 +193,7 @@ func (s *session) describe() entry {
 		switch {
 		case c.isLeading():
 			c.led = time.Now()
-			e.Leads = append(e.Leads, shard)
+			e.Leads, e.Epoch = append(e.Leads, shard), max(e.Epoch, c.elector.Epoch())
 		case c.isBusy() && time.Since(c.led) > 2*s.cfg.RetryPeriod: // until then Work may return, and the shard can stay
 			e.Busy = append(e.Busy, shard)
 		case c.isRunning() && !c.isMoving() && mayRequest && s.view.isAssigned(shard):

@@ -104,6 +104,9 @@ var mutants = []mutant{
 	{"a former holder ends a later delay", "redlock.TestLateUnlockDoesNotEndTheDelayOfTheNextHolder", "redlock/delay.go", []string{
 		"if !valid || len",
 		"if _ = valid; len"}},
+	{"a repeated release ends a delay", "redlock.TestRepeatedReleaseEndsNoLockDelay", "redlock/undo.go", []string{
+		" && !c.Repeated() {",
+		" {"}},
 	{"volatile tokens ignore the clock", "redlock.TestLeaseThatVanishedIsNotFree", "redlock/acquire.go", []string{
 		"if l.m.cfg.Volatile {",
 		"if false {"}},
@@ -143,6 +146,9 @@ var mutants = []mutant{
 		""}},
 	{"the floor is ignored", "redlock.TestFenceFloorIsExceeded", scripts + "counter.lua", []string{
 		"  if less(last, floor) then last = floor end\n",
+		""}},
+	{"a member forgets the terms of others", "shards.TestMemberGoesDownTogetherWithTheDataOfRedis", "shards/session.go", []string{
+		"	s.noteTerms(v)\n",
 		""}},
 	{"the agreed fence need not be stored by a majority", "redlock.TestNodesThatFailBetweenThePhases", "redlock/acquire.go", []string{
 		"		v, err = l.agree(ctx, a)\n",
