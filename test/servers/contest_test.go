@@ -228,6 +228,16 @@ func (c *contest) handoverWithin() time.Duration {
 	return time.Second
 }
 
+// firstContactWithin is the longest pause between two attempts while the servers are away, and the round trips of the next one.
+// client-go's LeaderElector adds its jitter.
+func (c *contest) firstContactWithin() time.Duration {
+	const roundTrips = 250 * time.Millisecond
+	if c.kind == byLeaderElector {
+		return time.Duration(2.2*float64(c.retry)) + roundTrips
+	}
+	return c.retry + roundTrips
+}
+
 // uniqueName returns a name for an election whose lease has the right place.
 func uniqueName(t *testing.T, suits func(leaseKey string) bool) string {
 	t.Helper()

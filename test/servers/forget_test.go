@@ -3,6 +3,9 @@
 package servers
 
 import (
+	"fmt"
+	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -46,6 +49,17 @@ func evict(policy string) func(*testing.T, *redistest.Server) {
 	}
 }
 
+func flush(t *testing.T, s *redistest.Server) { do(t, s, "FLUSHALL") }
+
+// onLeases runs a command for each lease, with its key in place of %s.
+func onLeases(command string) func(*testing.T, *redistest.Server) {
+	return func(t *testing.T, s *redistest.Server) {
+		for _, key := range s.Client().Keys(t.Context(), "*:lease").Val() {
+			do(t, s, fmt.Sprintf(command, key))
+		}
+	}
+}
+
 // The judge of each contest checks that two never lead, and that epochs grow.
 func TestRedisThatForgetsHasOneLeader(t *testing.T) {
 	t.Parallel()
@@ -59,6 +73,10 @@ func TestRedisThatForgetsHasOneLeader(t *testing.T) {
 		"older snapshot":             {func(_ *testing.T, s *redistest.Server) { s.Restart() }, true, false},
 		"volatile-lru":               {evict("volatile-lru"), true, false},
 		"allkeys-lru":                {evict("allkeys-lru"), true, true},
+		"flush":                      {flush, false, false},
+		"flush and newcomer":         {flush, true, true},
+		"deletion":                   {onLeases("DEL %s"), true, false},
+		"early expiry":               {onLeases("PEXPIRE %s 1"), true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -100,42 +118,63 @@ func beside(primary *redistest.Server, d deployment) func() deployment {
 	}
 }
 
+// awaitSuccessor waits until one of the replicas is a primary, and has a replica itself.
+func awaitSuccessor(t *testing.T, replicas []*redistest.Server) (back time.Time) {
+	t.Helper()
+	for begin := time.Now(); time.Since(begin) < 90*time.Second; time.Sleep(lookInterval) {
+		for _, s := range replicas {
+			info := s.Client().Info(t.Context(), "replication").Val()
+			if !strings.Contains(info, "role:master") || !strings.Contains(info, "state=online") {
+				continue
+			}
+			if n, _ := s.Client().Wait(t.Context(), 1, time.Second).Result(); n > 0 {
+				return time.Now()
+			}
+		}
+	}
+	t.Fatal("no replica has taken over")
+	return back
+}
+
+func replicasAmong(t *testing.T, servers []*redistest.Server, primaryAddr string) []*redistest.Server {
+	_, port, _ := net.SplitHostPort(primaryAddr)
+	return slices.DeleteFunc(slices.Clone(servers), func(s *redistest.Server) bool {
+		return s.Client().InfoMap(t.Context(), "replication").Item("Replication", "master_port") != port
+	})
+}
+
+// The old primary accepts writes all the time. The judge of each contest checks that two never lead, and that epochs grow.
 func TestPrimaryIsCutOffTogetherWithTheLeader(t *testing.T) {
 	t.Parallel()
 	config := redlock.Config{ReplicaAcks: 1}
-	wantSecond := func(contests []*contest) {
-		back := time.Now()
+	wantSecond := func(t *testing.T, contests []*contest, old *redistest.Server, replicas []*redistest.Server) {
+		back := awaitSuccessor(t, replicas)
 		for _, x := range contests {
-			for x.all()[1].epoch() == 0 { // the other replica must follow the new primary before the delay begins
-				if time.Sleep(lookInterval); time.Since(back) > 90*time.Second {
-					x.t.Fatalf("%v: the follower does not lead: %s", x, x.logs())
-				}
+			if next, ok := x.awaitTerm(2, back, x.firstContactWithin()+brief.lease); ok {
+				t.Logf("%v: %s leads %v after the servers are back", x, next.who, next.from.Sub(back))
 			}
 		}
+		do(t, old, "SET any 1")
 	}
 	t.Run("Sentinel", func(t *testing.T) {
 		t.Parallel()
 		d := redistest.StartSentinelWithTwoReplicas(t)
 		primary := d.Primary()
+		replicas := replicasAmong(t, d.Servers(), d.Proxy(primary).Addr())
 		contests := elections(t, beside(primary, onSentinel(d)), config, everywhere,
 			"redis-sentinel://"+strings.Join(d.Addrs(), ",")+"?master_name="+d.Name())
 		d.Proxy(primary).Refuse()
-		wantSecond(contests)
+		wantSecond(t, contests, primary, replicas)
 	})
 	t.Run("Cluster", func(t *testing.T) {
 		t.Parallel()
 		c := redistest.StartProxiedCluster(t, redistest.WithArgs("--cluster-migration-barrier", "2"))
 		master := c.MasterOf("any")
 		c.AddReplica(master)
+		replicas := replicasAmong(t, c.Servers(), c.Proxy(master).Addr())
 		contests := elections(t, beside(master, onCluster(c)), config, func(key string) bool { return c.MasterOf(key) == master }, "")
-		c.Proxy(master).Refuse()
-		time.Sleep(brief.lease)
-		for _, x := range contests {
-			if x.leader() != nil {
-				t.Errorf("%v: a master without replicas keeps a leader: %s", x, x.logs())
-			}
-		}
-		master.Kill() // the proxy does not cut the cluster bus
-		wantSecond(contests)
+		c.CutOff(master)
+		do(t, master, "CONFIG SET cluster-node-timeout 600000") // after this time it would refuse writes
+		wantSecond(t, contests, master, replicas)
 	})
 }

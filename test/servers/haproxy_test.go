@@ -92,6 +92,6 @@ func TestTermOutlivesAFailoverBehindHAProxy(t *testing.T) {
 	}
 	failed := time.Now()
 	d.Failover()
-	c.awaitRenewal(replica, 15*time.Second)
+	c.awaitRenewal(replica, findsWithin+roomy.retry)
 	c.wantTerms(1, failed)
 }

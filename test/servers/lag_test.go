@@ -61,7 +61,7 @@ func (l *lagging) fail(t *testing.T) (failed, back time.Time) {
 // which is retried every few hundred milliseconds while the servers are unreachable.
 func learnsWithin(d durations) time.Duration { return d.retry + time.Second }
 
-// The leader learns of the loss from its next renewal. Until then another candidate may lead as well. The counter is lost too,
+// The leader learns of the loss from its next renewal. Until then a plain lock may have a second holder. The counter is lost too,
 // but because of the floor the next epoch exceeds the last one.
 func TestReplicaWithoutTheLeaseIsPromoted(t *testing.T) {
 	onLagging(t, func(t *testing.T, l *lagging) {
@@ -69,7 +69,9 @@ func TestReplicaWithoutTheLeaseIsPromoted(t *testing.T) {
 		contests := everyKind(t, l.deployment, l.name+": replica without the lease promoted", l.suits)
 		failed, back := l.fail(t)
 		for _, x := range contests {
-			x.mayOverlap = learnsWithin(x.durations)
+			if x.kind == byLease { // it has no lock delay
+				x.mayOverlap = learnsWithin(x.durations)
+			}
 			x.awaitTerm(2, back, backWithin)
 		}
 		time.Sleep(settleTime)

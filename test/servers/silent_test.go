@@ -18,6 +18,9 @@ import (
 // roomy leaves the servers of a busy machine time for a failover. The tests bound the client's share of it.
 var roomy = durations{3 * time.Minute, 2 * time.Minute, time.Second}
 
+// findsWithin is how soon after the servers a client knows the new primary.
+const findsWithin = 3 * time.Second
+
 func awaitAnswer(t *testing.T, client *redis.Client) {
 	t.Helper()
 	for begin := time.Now(); ; time.Sleep(20 * time.Millisecond) {
@@ -82,7 +85,7 @@ func TestTermOutlivesASilentMachine(t *testing.T) {
 			primary.Stop()
 			awaitPromoted(t, d, primary)
 			t.Logf("the primary is back after %v", time.Since(failed))
-			c.awaitRenewal(replica, 15*time.Second)
+			c.awaitRenewal(replica, findsWithin+roomy.retry)
 			c.wantTerms(1, failed)
 		})
 	}

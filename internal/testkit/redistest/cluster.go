@@ -25,7 +25,7 @@ func StartCluster(tb testing.TB, opts ...Option) *Cluster {
 }
 
 // StartProxiedCluster is StartCluster with a proxy in front of each server, for clients and replication. The cluster bus does not
-// use the proxies.
+// use these proxies: see CutOff.
 func StartProxiedCluster(tb testing.TB, opts ...Option) *Cluster {
 	tb.Helper()
 	return startCluster(tb, true, opts)

@@ -26,7 +26,7 @@ type link struct {
 func (p *Proxy) newLink(client *net.TCPConn) *link {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.refuse {
+	if from, _ := hostPort(client.RemoteAddr().String()); p.refuse || from == p.banned {
 		reset(client)
 		return nil
 	}

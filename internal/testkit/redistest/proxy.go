@@ -40,6 +40,7 @@ type Proxy struct {
 	lanes   [2]lane // of ToServer and ToClient
 	links   map[*link]struct{}
 	refuse  bool
+	banned  string // an IP whose connections are refused
 	silence bool
 	cutOn   []string
 }
@@ -142,6 +143,14 @@ func (p *Proxy) Refuse() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.refuse = true
+	p.cut()
+}
+
+// refuseFrom is Cut, and resets new connections from ip.
+func (p *Proxy) refuseFrom(ip string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.banned = ip
 	p.cut()
 }
 

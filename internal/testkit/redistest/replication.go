@@ -24,6 +24,7 @@ type replicated struct {
 	tb      testing.TB
 	servers []*Server
 	proxies []*Proxy // by server; empty if clients and servers connect directly
+	cutOff  *Server  // see Cluster.CutOff
 }
 
 // Servers returns all servers that store data, in an order that does not change with their roles.
@@ -54,10 +55,10 @@ func (r *replicated) announce(setting string) {
 	}
 }
 
-// running returns the servers that run and are not frozen.
+// running returns the servers that run, and are neither frozen nor cut off.
 func (r *replicated) running() (running []*Server) {
 	for _, s := range r.servers {
-		if s.isRunning() {
+		if s.isRunning() && s != r.cutOff {
 			running = append(running, s)
 		}
 	}
