@@ -132,7 +132,7 @@ func (in *Inspection) inspect(ctx context.Context, node int) ([]*server, error) 
 		s := in.inspectServer(ctx, node, n, "")
 		if c, ok := n.(interface{ Options() *redis.Options }); ok {
 			s.plain = true
-			if o := c.Options(); o != nil && o.Addr == sentinelAddr {
+			if o := c.Options(); transport.IsSentinel(o) {
 				s.sentinel = o
 			}
 		}

@@ -102,9 +102,6 @@ func (s *server) judgeReplication(in *Inspection, v *Verdict) {
 	}
 }
 
-// sentinelAddr is the Options.Addr of every client from redis.NewFailoverClient.
-const sentinelAddr = "FailoverClient"
-
 // slowOptions returns the options that keep a Sentinel client waiting for a silent machine, each with a better value. go-redis has
 // normalised o: a timeout that is not positive is none, and a MaxRetries of -1 is 0.
 func slowOptions(o *redis.Options) (advice []string) {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
 func TestReplicationIsJudgedByTheSettings(t *testing.T) {
@@ -41,7 +43,7 @@ func TestSlowSentinelOptionsAreNamed(t *testing.T) {
 		0: {DialTimeout: time.Second, ReadTimeout: 500 * time.Millisecond, MaxRetries: -1, DialerRetries: 1},
 	} {
 		c := redis.NewFailoverClient(o)
-		if advice := slowOptions(c.Options()); len(advice) != want || c.Options().Addr != sentinelAddr {
+		if advice := slowOptions(c.Options()); len(advice) != want || !transport.IsSentinel(c.Options()) {
 			t.Errorf("%s: the advice is %q, want %d options", c.Options().Addr, advice, want)
 		}
 		_ = c.Close()

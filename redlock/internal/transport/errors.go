@@ -107,7 +107,7 @@ func IsReply(err error) bool {
 // isBrokenConnection reports whether the connection was broken, so that another connection may work.
 func isBrokenConnection(err error) bool {
 	var timeout net.Error
-	return err != nil && !IsReply(err) && !NotExecuted(err) &&
+	return !IsReply(err) && !NotExecuted(err) &&
 		!errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) && !(errors.As(err, &timeout) && timeout.Timeout())
 }
 

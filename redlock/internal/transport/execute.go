@@ -88,7 +88,7 @@ func (s *sender) complete(c *Command, batchErr error) {
 	switch {
 	case c.script != nil && hasCode(err, "NOSCRIPT"):
 		c.cmd, c.script = evalCommand(c.script, c.cmd), nil
-	case isBrokenConnection(err) && s.takeRepeat(c, err):
+	case err != nil && isBrokenConnection(err) && s.takeRepeat(c, err):
 		c.cmd.SetVal(nil)
 		c.cmd.SetErr(nil)
 	default:

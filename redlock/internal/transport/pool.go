@@ -67,7 +67,7 @@ func PipelinePool(stats redis.PoolStats) redis.PoolStats {
 // discardIdle closes the idle connections to a server that may have been replaced. A proxy leads only new connections to the new
 // primary. The client has no method for it, but closes a connection for which it cannot encode a command. Nothing is sent.
 func (s *sender) discardIdle() {
-	if s.pooled == nil || s.IsCluster() || s.pooled.Options().Addr == sentinelClientAddr {
+	if s.pooled == nil || s.IsCluster() || IsSentinel(s.pooled.Options()) {
 		return // Cluster and Sentinel clients learn of a new primary
 	}
 	now, last := time.Now(), s.discarded.Load()
@@ -87,8 +87,8 @@ func (s *sender) discardIdle() {
 	}
 }
 
-// sentinelClientAddr is the Addr in the options of every Sentinel client.
-const sentinelClientAddr = "FailoverClient"
+// IsSentinel reports whether o are the options of a client from redis.NewFailoverClient.
+func IsSentinel(o *redis.Options) bool { return o != nil && o.Addr == "FailoverClient" }
 
 // unencodable is an argument that cannot be written. The hooks of the client see its error.
 type unencodable struct{}
