@@ -145,6 +145,28 @@ func TestRestartFromAnOlderSnapshotDelaysANewcomer(t *testing.T) {
 	}
 }
 
+// As with a virtual machine that is restored: the keys agree with each other, and the replication ID is the same.
+func TestRollbackOnTheSameServerDelaysAWitness(t *testing.T) {
+	s := newSite(t, 1)
+	admin, m := s.servers[0].Client(), s.manager(t, redlock.Config{OperationTimeout: 5 * time.Second})
+	a, _ := delayed(m)
+	b, _ := delayed(m)
+	must(t, a.TryLock(t.Context()))
+	mustRelease(t, a)
+	counter, record := s.at(t, 0, "counter"), s.at(t, 0, "k:term")
+	must(t, a.TryLock(t.Context()))
+	wantIs(t, b.TryLock(t.Context()), redlock.ErrNotAcquired)
+	must(t, admin.FlushAll(t.Context()).Err())
+	must(t, admin.MSet(t.Context(), "counter", counter, "k:term", record).Err())
+	if err := b.TryLock(t.Context()); redlock.DelayOf(err) == 0 || !strings.Contains(err.Error(), "gone back") {
+		t.Fatalf("the error is %v", err)
+	}
+	wantIs(t, a.Unlock(t.Context()), redlock.ErrLockLost)
+	if must(t, b.TryLock(t.Context())); b.FencingToken() != 3 {
+		t.Errorf("token %d follows 2", b.FencingToken())
+	}
+}
+
 func TestUserWithoutTheRecordHasALockDelayFromWhatItSaw(t *testing.T) {
 	s := newSite(t, 1)
 	admin := s.servers[0].Client()

@@ -78,7 +78,8 @@ func (a *acquisition) prepare(c *transport.Command) {
 		script, args = wire.Propose, append(args, strconv.FormatUint(a.floor+1, 10))
 	}
 	if w := l.opts.witness; w != nil {
-		w.prepare(c, script, l.opts.expiry, ls.entry.String(), args...)
+		timer := wire.Milliseconds(wire.TimerKeep+l.opts.expiry) - 1 // it must not outlast the lease, which is set earlier
+		w.prepare(c, script, l.opts.expiry, ls.entry.String(), append(args, timer)...)
 		return
 	}
 	c.CallScript(script, keys, args...)

@@ -92,6 +92,9 @@ var mutants = []mutant{
 	{"a lower counter is no evidence", "redlock.TestUserWithoutTheRecordHasALockDelayFromWhatItSaw", scripts + "delay.lua", []string{
 		"if less(count, seen) then",
 		"if false then"}},
+	{"a usual record hides a lower counter", "redlock.TestRollbackOnTheSameServerDelaysAWitness", scripts + "delay.lua", []string{
+		"or count ~= seen and less(count, seen) then",
+		"then"}},
 	{"another server is no evidence", "redlock.TestRestartFromAnOlderSnapshotDelaysANewcomer", scripts + "delay.lua", []string{
 		"and last_run ~= run then",
 		"and false then"}},

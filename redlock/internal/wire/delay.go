@@ -42,7 +42,7 @@ func (e Evidence) Args() []Arg {
 	return []Arg{e.Note, Milliseconds(e.TTL), NewToken(), e.Seen, max(e.Known, e.Seen), string(e.Expect), e.ConfirmedRun}
 }
 
-// Report is the reply of a script in Delayed.
+// Report is the reply of a script in Delayed. A release with nothing to report has the reply of the plain script.
 type Report struct {
 	Result Reply // of the plain script
 
@@ -53,7 +53,7 @@ type Report struct {
 	Counter     uint64
 	Raised      bool          // the script has raised the counter
 	TTL         time.Duration // of the last term; 0 without a record
-	Run         string        // the replication ID; "" if INFO is refused
+	Run         string        // the replication ID, if Unconfirmed; "" if INFO is refused
 	InfoRefusal string        // the error of INFO
 	Unconfirmed bool          // the delay begins again until a caller names Run as its ConfirmedRun
 }
@@ -69,19 +69,24 @@ var reasons = map[string]string{
 // ParseReport reads the reply of a script in Delayed. It reports false for any other.
 func ParseReport(reply Reply) (Report, bool) {
 	fields, _ := reply.([]Reply)
-	if len(fields) != 9 {
+	if len(fields) != shortReport && len(fields) != fullReport {
 		return Report{}, false
 	}
 	number := func(i int) int64 { n, _ := fields[i].(int64); return n }
 	text := func(i int) string { s, _ := fields[i].(string); return s }
-	r := Report{
-		Result: fields[0], TTL: time.Duration(number(4)) * time.Millisecond, Run: text(5),
-		Unconfirmed: number(6) == 1, Raised: number(7) == 1, InfoRefusal: text(8),
+	ttl, _ := strconv.ParseInt(text(2), 10, 64)
+	r := Report{Result: fields[0], TTL: time.Duration(ttl) * time.Millisecond}
+	r.Counter, _ = strconv.ParseUint(text(1), 10, 64)
+	if len(fields) == shortReport {
+		return r, true
 	}
-	r.Counter, _ = strconv.ParseUint(text(3), 10, 64)
-	if ms := number(1); ms > 0 {
-		timer := Decode(text(2))
+	r.Run, r.Unconfirmed, r.Raised, r.InfoRefusal = text(5), number(6) == 1, number(7) == 1, text(8)
+	if ms := number(3); ms > 0 {
+		timer := Decode(text(4))
 		r.Delay, r.Why, r.Nonce = TTL(ms), reasons[timer.Metadata], timer.Token
 	}
 	return r, true
 }
+
+// The number of fields of a Report: without a delay or anything else unusual, and with all.
+const shortReport, fullReport = 3, 9

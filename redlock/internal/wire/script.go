@@ -36,10 +36,10 @@ var (
 
 // Delayed has the variants of scripts for a lease with a lock delay. They take Evidence, and return a Report.
 var Delayed = map[*Script]*Script{
-	Acquire: load("398497bb5ef37d5ede41d6373974172be2892187", "counter", "history", "delay", "acquire", "delay_acquire"),
-	Propose: load("797f81776537adad949fb4d087617da38c171697", "counter", "history", "delay", "propose", "delay_acquire"),
-	Release: load("267be4034f60c846f67d4ef8a8965e3704fc8c90", "counter", "history", "delay", "release", "delay_release"),
-	Read:    load("db0fcbd393e7127d7bdd483cfb8eff4ff7142538", "counter", "delay", "read", "delay_read"),
+	Acquire: load("987ba3be7cf3e7421f6d48bb1301bf81bf08da53", "counter", "history", "delay", "acquire", "delay_acquire"),
+	Propose: load("fab0575366b4ed28ea6b09f5ee8ae68449460978", "counter", "history", "delay", "propose", "delay_acquire"),
+	Release: load("18ff5505da0ed2087dbf92b3187e708a9e8c87a9", "counter", "history", "delay", "release", "delay_release"),
+	Read:    load("9929c35b75ab595adb286e41402dee293eab76eb", "counter", "delay", "read", "delay_read"),
 }
 
 //go:embed scripts

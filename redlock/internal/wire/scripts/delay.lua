@@ -6,35 +6,25 @@
 --           or 'for:successor' while the lease is reserved, after a release whose record ended in ':for:successor'
 --   KEYS[5] the history, if it is kept: see history.lua
 -- Without KEYS[3] and KEYS[4] a delay takes the place of the lease. The last seven arguments are those of wire.Evidence.
+-- A handover waits for these scripts, so its path converts no numbers and parses little: on an idle server that is most of the time.
 local KEEP = 2592000000
 local n = #ARGV
-local ttl, nonce, seen, known, expect, confirmed = tonumber(ARGV[n - 5]), ARGV[n - 4], ARGV[n - 3], ARGV[n - 2], ARGV[n - 1], ARGV[n]
+local ttl, nonce, seen, known, expect, confirmed = ARGV[n - 5], ARGV[n - 4], ARGV[n - 3], ARGV[n - 2], ARGV[n - 1], ARGV[n]
 local note, fenced = ARGV[n - 6], KEYS[2] ~= KEYS[1]
 
-local count = fenced and counter() or '0'
-if type(count) == 'table' then return count end
-
-local state, last_count, last_ttl, last_run, timer, run, promoted, refusal, successor, reserved
+local count = fenced and redis.pcall('GET', KEYS[2]) or '0'
+local record, timer, run, info, refusal
 if KEYS[3] then
-  local record = redis.pcall('GET', KEYS[3])
-  if record then
-    state, last_count, last_ttl, last_run = string.match(tostring(record), '^(%a+):(%d+):(%d+):(%w*)')
-    if not state then return redis.error_reply("WRONGTYPE '" .. KEYS[3] .. "' is not the record of a lease: rename it, or the lease") end
-    successor = string.match(record, '^%a+:%d+:%d+:%w*:for:(.*)')
-  end
-  timer = redis.call('GET', KEYS[4])
-  reserved = timer and string.match(timer, '^for:(.*)')
-  if reserved then timer = nil end
-  local info = redis.pcall('INFO', 'replication')
+  record, timer, info = redis.pcall('GET', KEYS[3]), redis.call('GET', KEYS[4]), redis.pcall('INFO', 'replication')
   if type(info) == 'string' then
     local at = string.find(info, 'master_replid:', 1, true) -- a pattern would be tried at every byte
     run = at and string.match(info, '^%x+', at + 14)
-    promoted = confirmed ~= '*' and string.find(info, 'second_repl_offset:%d')
   else
-    refusal = info and info.err
+    info, refusal = nil, info and info.err
   end
 end
 
+local state, last_ttl, last_run, successor, reserved = timer and 'open' or 'closed', ttl, run
 local function store(new_state)
   state = new_state
   redis.call('SET', KEYS[3], state .. ':' .. count .. ':' .. last_ttl .. ':' .. (last_run or ''))
@@ -56,43 +46,57 @@ local function delay()
   return redis.call('PTTL', KEYS[4]) - KEEP, timer
 end
 
-local why
-if not KEYS[3] then
-  why = fenced and expect == 'always' and not redis.call('GET', KEYS[2]) and 'empty'
-elseif not state then
-  why = (timer or expect ~= '' or promoted) and 'empty'
-elseif run and last_run ~= '' and last_run ~= run then
-  why = 'server'
-elseif state == 'open' and not timer then
-  why = 'timer'
-end
-if less(count, seen) then
-  local left, value = delay()
-  if left <= 0 or #value == 40 then why = 'counter' end -- a delay that runs already began after the loss
-end
-last_run = run or last_run
+-- Mostly the record is just what this caller would have written on this server, and then there is no evidence of a loss.
+if not run or type(count) ~= 'string' or record ~= state .. ':' .. count .. ':' .. ttl .. ':' .. run
+    or count ~= seen and less(count, seen) then
+  count = fenced and counter() or '0'
+  if type(count) == 'table' then return count end
+  local last_count
+  state, last_count, last_ttl, last_run = string.match(tostring(record), '^(%a+):(%d+):(%d+):(%w*)')
+  if record and not state then return redis.error_reply("WRONGTYPE '" .. KEYS[3] .. "' is not the record of a lease: rename it, or the lease") end
+  successor = record and string.match(record, '^%a+:%d+:%d+:%w*:for:(.*)')
+  reserved = timer and string.match(timer, '^for:(.*)')
+  if reserved then timer = nil end
 
--- The delay is written before the counter, so that a write that fails destroys no evidence.
-if why and KEYS[3] then
-  timer, last_ttl = nonce .. '::delay ' .. why, math.max(ttl, tonumber(last_ttl or 0))
-  redis.call('SET', KEYS[4], timer, 'PX', KEEP + last_ttl)
-  if confirmed ~= '*' and run and confirmed ~= run then last_run = 'unconfirmed' end -- so the delay begins again
-elseif why then
-  if delay() > 0 or not redis.call('GET', KEYS[1]) then redis.call('SET', KEYS[1], nonce .. '::delay ' .. why, 'PX', ttl) end
-  redis.call('SET', KEYS[2], count)
-end
-raise(last_count or '0')
-if why then
-  raise(known)
-  if KEYS[3] then store('open') end
+  local why
+  if not KEYS[3] then
+    why = fenced and expect == 'always' and not redis.call('GET', KEYS[2]) and 'empty'
+  elseif not state then
+    local promoted = confirmed ~= '*' and info and string.find(info, 'second_repl_offset:%d')
+    why = (timer or expect ~= '' or promoted) and 'empty'
+  elseif run and last_run ~= '' and last_run ~= run then
+    why = 'server'
+  elseif state == 'open' and not timer then
+    why = 'timer'
+  end
+  if less(count, seen) then
+    local left, value = delay()
+    if left <= 0 or #value == 40 then why = 'counter' end -- a delay that runs already began after the loss
+  end
+  last_run = run or last_run
+
+  -- The delay is written before the counter, so that a write that fails destroys no evidence.
+  if why and KEYS[3] then
+    timer, last_ttl = nonce .. '::delay ' .. why, less(last_ttl or '', ttl) and ttl or last_ttl
+    redis.call('SET', KEYS[4], timer, 'PX', KEEP + last_ttl)
+    if confirmed ~= '*' and run and confirmed ~= run then last_run = 'unconfirmed' end -- so the delay begins again
+  elseif why then
+    if delay() > 0 or not redis.call('GET', KEYS[1]) then redis.call('SET', KEYS[1], nonce .. '::delay ' .. why, 'PX', ttl) end
+    redis.call('SET', KEYS[2], count)
+  end
+  raise(last_count or '0')
+  if why then
+    raise(known)
+    if KEYS[3] then store('open') end
+  end
 end
 
--- Returns the result of plain() with a wire.Report.
-local function report(result)
+-- Returns the result of plain() with a wire.Report. left and value are those of delay().
+local function report(result, left, value)
   if type(result) == 'table' and result.err then return result end
-  local left, value = delay()
   if left > 0 then raise(known) end
-  return {result, left, value, count, tonumber(last_ttl or 0), run or '', last_run == 'unconfirmed' and 1 or 0, raised, refusal or ''}
+  if left <= 0 and raised == 0 and last_run ~= 'unconfirmed' and not refusal then return {result, count, last_ttl or '0'} end
+  return {result, count, last_ttl or '0', left, value, run or '', last_run == 'unconfirmed' and 1 or 0, raised, refusal or ''}
 end
 
 local function plain()

@@ -1,16 +1,18 @@
 end
 -- A delay refuses an acquisition as a holder does, and so does a reservation for somebody else. The note is the entry of the term.
-local left, _, held = delay()
-if left > 0 then return report(left) end
-local id, now, _, _, _, identity = string.match(note, ENTRY)
+-- The argument before it is the TTL of the timer.
+local left, value, held = delay()
+if left > 0 then return report(left, left, value) end
+local id, now, identity, _
+if note ~= '' then id, now, _, _, _, identity = string.match(note, ENTRY) end
 if reserved and not held and string.sub((identity or '') .. '_', 1, #reserved + 1) ~= reserved .. '_' then
-  return report(redis.call('PTTL', KEYS[4]))
+  return report(redis.call('PTTL', KEYS[4]), 0, '')
 end
 local result = plain()
-if held or type(result) ~= 'string' then return report(result) end
+if held or type(result) ~= 'string' then return report(result, 0, '') end
 
 local before = count
-if fenced then count = counter() end
+if fenced then count = redis.call('GET', KEYS[2]) or '0' end
 if KEYS[5] then
   local last = state ~= 'closed' and abandoned(tonumber(now), KEEP, before)
   if last then redis.pcall('LSET', KEYS[5], 0, last) end
@@ -28,7 +30,7 @@ if KEYS[5] then
 end
 if KEYS[3] then
   timer, last_ttl = ARGV[1], ARGV[2]
-  redis.call('SET', KEYS[4], timer, 'PX', KEEP + ARGV[2] - 1) -- it must not outlast the lease, which was set earlier
+  redis.call('SET', KEYS[4], timer, 'PX', ARGV[n - 7])
   store('open')
 end
-return report(result)
+return report(result, 0, '')

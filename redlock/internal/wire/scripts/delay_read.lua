@@ -1,2 +1,2 @@
 end
-return report(plain())
+return report(plain(), delay())

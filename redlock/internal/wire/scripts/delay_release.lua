@@ -21,4 +21,5 @@ if KEYS[5] then -- the note is the entry with its end; without a reason, the acq
     redis.pcall('PEXPIRE', KEYS[5], '2592000000')
   end
 end
-return report(result)
+if result == 1 and state == 'closed' and raised == 0 then return 1 end -- nothing to report
+return report(result, delay())
