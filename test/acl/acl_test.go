@@ -317,7 +317,7 @@ func fenced(t *testing.T, s *server) error {
 	}
 	waited := make(chan error, 1)
 	go func() { waited <- second.Lock(ctx) }()
-	for ctx.Err() == nil && s.waiters(ctx) == 0 && s.silent(t) {
+	for ctx.Err() == nil && !s.counted(ctx) && s.silent(t) {
 		time.Sleep(time.Millisecond)
 	}
 	if err := first.Unlock(ctx); err != nil {
@@ -332,6 +332,11 @@ func fenced(t *testing.T, s *server) error {
 		t.Errorf("token %d came after %d", second.FencingToken(), first.FencingToken())
 	}
 	return second.Unlock(ctx)
+}
+
+// counted reports whether a waiter has counted the waiters, which is the last thing that it does before it sleeps.
+func (s *server) counted(ctx context.Context) bool {
+	return strings.Contains(s.admin.Info(ctx, "commandstats").Val(), "cmdstat_pubsub")
 }
 
 func (s *server) waiters(ctx context.Context) int {
