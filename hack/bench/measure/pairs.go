@@ -97,10 +97,12 @@ func pair(ctx context.Context, m contender.Mutex) error {
 // steps measures each Lock and Unlock in one goroutine: Repeat times, or as often as possible in Window. Failed steps are
 // included.
 type steps struct {
-	task  Task
-	mutex contender.Mutex
-	watch *redis.Client
-	end   func() error
+	task    Task
+	session contender.Session
+	mutex   contender.Mutex
+	keys    int // used so far
+	watch   *redis.Client
+	end     func() error
 }
 
 func startSteps(ctx context.Context, t Task) (Measurement, error) {
@@ -108,13 +110,22 @@ func startSteps(ctx context.Context, t Task) (Measurement, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := s.Mutex("steps")
+	m := &steps{task: t, session: s, watch: watch, end: end}
+	m.nextKey()
 	for range t.WarmUp {
-		if err := pair(ctx, m); err != nil {
-			return nil, errors.Join(err, end())
+		if err := pair(ctx, m.mutex); err != nil {
+			if m.nextKey(); m.keys > t.WarmUp/2 {
+				return nil, errors.Join(err, end())
+			}
 		}
 	}
-	return &steps{task: t, mutex: m, watch: watch, end: end}, nil
+	return m, nil
+}
+
+// nextKey follows a failure. A contender whose SET came after its release would otherwise lock itself out for the whole TTL.
+func (s *steps) nextKey() {
+	s.keys++
+	s.mutex = s.session.Mutex(fmt.Sprint("steps-", s.keys))
 }
 
 func (s *steps) Round(ctx context.Context) (Result, error) {
@@ -129,6 +140,7 @@ func (s *steps) Round(ctx context.Context) (Result, error) {
 		locks = append(locks, float64(time.Since(first)))
 		if err != nil {
 			failed++
+			s.nextKey()
 			continue
 		}
 		second := time.Now()
