@@ -26,7 +26,14 @@ func StartLink(addr string, roundTrip time.Duration) (*Link, error) {
 }
 
 // Freeze stops all traffic. Connections stay open.
-func (l *Link) Freeze() error { return l.keeper.cmd.Process.Signal(syscall.SIGSTOP) }
+func (l *Link) Freeze() error {
+	p := l.keeper.cmd.Process
+	if err := p.Signal(syscall.SIGSTOP); err != nil {
+		return err
+	}
+	_, err := syscall.Wait4(p.Pid, nil, syscall.WUNTRACED, nil) // its threads stop a moment after the signal
+	return err
+}
 
 // Thaw ends Freeze.
 func (l *Link) Thaw() error { return l.keeper.cmd.Process.Signal(syscall.SIGCONT) }
