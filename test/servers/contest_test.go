@@ -231,7 +231,7 @@ func (c *contest) handoverWithin() time.Duration {
 // firstContactWithin is the longest pause between two attempts while the servers are away, and the round trips of the next one.
 // client-go's LeaderElector adds its jitter.
 func (c *contest) firstContactWithin() time.Duration {
-	const roundTrips = 250 * time.Millisecond
+	const roundTrips = 500 * time.Millisecond // the OperationTimeout
 	if c.kind == byLeaderElector {
 		return time.Duration(2.2*float64(c.retry)) + roundTrips
 	}

@@ -118,22 +118,37 @@ func beside(primary *redistest.Server, d deployment) func() deployment {
 	}
 }
 
-// awaitSuccessor waits until one of the replicas is a primary, and has a replica itself.
-func awaitSuccessor(t *testing.T, replicas []*redistest.Server) (back time.Time) {
-	t.Helper()
-	for begin := time.Now(); time.Since(begin) < 90*time.Second; time.Sleep(lookInterval) {
-		for _, s := range replicas {
-			info := s.Client().Info(t.Context(), "replication").Val()
-			if !strings.Contains(info, "role:master") || !strings.Contains(info, "state=online") {
-				continue
-			}
-			if n, _ := s.Client().Wait(t.Context(), 1, time.Second).Result(); n > 0 {
-				return time.Now()
-			}
+// successor returns the replica that has become a primary and has a replica itself, or nil.
+func successor(t *testing.T, replicas []*redistest.Server) *redistest.Server {
+	for _, s := range replicas {
+		if info := s.Client().Info(t.Context(), "replication").Val(); strings.Contains(info, "role:master") && strings.Contains(info, "state=online") {
+			return s
 		}
 	}
-	t.Fatal("no replica has taken over")
-	return back
+	return nil
+}
+
+// wantSecondTerms waits until each contest has a second term, one lock delay after the servers are back: they have a successor,
+// and all name it. Sentinels sometimes fail over twice, and then the time begins again.
+func wantSecondTerms(t *testing.T, contests []*contest, replicas []*redistest.Server, named func(*redistest.Server) bool) {
+	var primary *redistest.Server
+	var back time.Time
+	for begin := time.Now(); len(contests) > 0; time.Sleep(50 * time.Millisecond) {
+		if s := successor(t, replicas); s == nil || s != primary || !named(s) {
+			primary, back = s, time.Now()
+		}
+		contests = slices.DeleteFunc(contests, func(x *contest) bool {
+			switch h := x.judge.history(); {
+			case len(h) > 1:
+				t.Logf("%v: %s leads %v after the servers are back", x, h[1].who, h[1].from.Sub(back))
+			case x.judge.since(back) > x.firstContactWithin()+x.lease || time.Since(begin) > 90*time.Second:
+				t.Errorf("%v: nobody leads, and the servers are back since %s: %s", x, back.Format("05.000"), x.logs())
+			default:
+				return false
+			}
+			return true
+		})
+	}
 }
 
 func replicasAmong(t *testing.T, servers []*redistest.Server, primaryAddr string) []*redistest.Server {
@@ -147,15 +162,6 @@ func replicasAmong(t *testing.T, servers []*redistest.Server, primaryAddr string
 func TestPrimaryIsCutOffTogetherWithTheLeader(t *testing.T) {
 	t.Parallel()
 	config := redlock.Config{ReplicaAcks: 1}
-	wantSecond := func(t *testing.T, contests []*contest, old *redistest.Server, replicas []*redistest.Server) {
-		back := awaitSuccessor(t, replicas)
-		for _, x := range contests {
-			if next, ok := x.awaitTerm(2, back, x.firstContactWithin()+brief.lease); ok {
-				t.Logf("%v: %s leads %v after the servers are back", x, next.who, next.from.Sub(back))
-			}
-		}
-		do(t, old, "SET any 1")
-	}
 	t.Run("Sentinel", func(t *testing.T) {
 		t.Parallel()
 		d := redistest.StartSentinelWithTwoReplicas(t)
@@ -164,7 +170,8 @@ func TestPrimaryIsCutOffTogetherWithTheLeader(t *testing.T) {
 		contests := elections(t, beside(primary, onSentinel(d)), config, everywhere,
 			"redis-sentinel://"+strings.Join(d.Addrs(), ",")+"?master_name="+d.Name())
 		d.Proxy(primary).Refuse()
-		wantSecond(t, contests, primary, replicas)
+		wantSecondTerms(t, contests, replicas, func(s *redistest.Server) bool { return d.Err() == nil && d.Primary() == s })
+		do(t, primary, "SET any 1")
 	})
 	t.Run("Cluster", func(t *testing.T) {
 		t.Parallel()
@@ -175,6 +182,7 @@ func TestPrimaryIsCutOffTogetherWithTheLeader(t *testing.T) {
 		contests := elections(t, beside(master, onCluster(c)), config, func(key string) bool { return c.MasterOf(key) == master }, "")
 		c.CutOff(master)
 		do(t, master, "CONFIG SET cluster-node-timeout 600000") // after this time it would refuse writes
-		wantSecond(t, contests, master, replicas)
+		wantSecondTerms(t, contests, replicas, func(s *redistest.Server) bool { return c.Err() == nil && c.MasterOf("any") == s })
+		do(t, master, "SET any 1")
 	})
 }

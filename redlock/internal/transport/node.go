@@ -74,18 +74,22 @@ func (n *Node) Submit(c *Command) {
 		n.sender.submit(c)
 		return
 	}
-	ok := n.Spawn(func() {
-		to := n.senderFor(c.key())
-		if to.failing.Load() { // the Cluster may have failed over since the reload that followed the failure
-			n.reloadState()
-			backoff.Sleep(n.Closing, n.Timeout/10)
-			to = n.senderFor(c.key())
-		}
-		to.submit(c)
-	})
+	ok := n.Spawn(func() { n.route(c.key()).submit(c) })
 	if !ok {
 		reject(errors.Join(errNotSent, n.ErrClosed), c)
 	}
+}
+
+// route returns the sender for a key of a Cluster. If its primary did not answer the last command, the Cluster may have failed over
+// since the reload that followed. Then route waits for another reload, whose end the client does not tell.
+func (n *Node) route(key string) *sender {
+	to := n.senderFor(key)
+	for end := time.Now().Add(n.Timeout / 2); to.failing.Load() && time.Now().Before(end); to = n.senderFor(key) {
+		if n.reloadState(); !backoff.Sleep(n.Closing, n.Timeout/20) {
+			break
+		}
+	}
+	return to
 }
 
 // IsCluster reports whether the node has several primaries.
