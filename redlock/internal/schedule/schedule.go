@@ -22,7 +22,6 @@ type Schedule struct {
 // Entry is an entry of a schedule. Its owner sets the handler, and no other field.
 type Entry struct {
 	Handler  Handler
-	at       time.Time
 	slack    time.Duration // how much earlier it may be called, together with others
 	position int           // in the heap, from 1; 0 if it is not there
 }
@@ -43,12 +42,11 @@ const suspendThreshold = 10 * time.Millisecond
 func (s *Schedule) Set(e *Entry, at time.Time, slack time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e.at, e.slack = at, slack
-	if e.position == 0 {
-		heap.Push(&s.entries, e)
-	} else {
-		heap.Fix(&s.entries, e.position-1)
+	if e.slack = slack; e.position == 0 {
+		s.entries.Push(e)
 	}
+	s.entries[e.position-1].at = at
+	heap.Fix(&s.entries, e.position-1)
 	s.arm()
 }
 
@@ -118,8 +116,13 @@ func (s *Schedule) fire() {
 	}
 }
 
-// entryHeap orders entries by time. It implements heap.Interface.
-type entryHeap []*Entry
+// entryHeap orders entries by time. It implements heap.Interface. The times are kept here, so that comparing them reads no Entry.
+type entryHeap []slot
+
+type slot struct {
+	at time.Time
+	*Entry
+}
 
 func (h entryHeap) Len() int           { return len(h) }
 func (h entryHeap) Less(i, j int) bool { return h[i].at.Before(h[j].at) }
@@ -129,13 +132,13 @@ func (h entryHeap) Swap(i, j int) {
 }
 func (h *entryHeap) Push(x any) {
 	e := x.(*Entry)
-	*h = append(*h, e)
+	*h = append(*h, slot{Entry: e})
 	e.position = len(*h)
 }
 func (h *entryHeap) Pop() any {
 	old := *h
-	e := old[len(old)-1]
-	old[len(old)-1] = nil
+	e := old[len(old)-1].Entry
+	old[len(old)-1] = slot{}
 	*h = old[:len(old)-1]
 	e.position = 0
 	return e
