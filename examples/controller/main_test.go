@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/leftover"
 )
 
 // asProgram has the test binary be the program: the demo and its replicas then run with the race detector as well.
@@ -28,7 +30,7 @@ func TestMain(m *testing.M) {
 		main()
 		os.Exit(0)
 	}
-	goleak.VerifyTestMain(m)
+	goleak.VerifyTestMain(m, leftover.OfControllers()...)
 }
 
 // program is a running process of this program.

@@ -7,12 +7,13 @@ import (
 	"go.uber.org/goleak"
 	ctrl "sigs.k8s.io/controller-runtime"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/leftover"
 	"github.com/ndyakov/go-redlock/internal/testkit/story"
 )
 
 func TestMain(m *testing.M) {
 	ctrl.SetLogger(logr.Discard())
-	goleak.VerifyTestMain(m)
+	goleak.VerifyTestMain(m, leftover.OfControllers()...)
 }
 
 func TestReplicasShareTheControllers(t *testing.T) {

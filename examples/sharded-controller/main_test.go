@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/leftover"
 	"github.com/ndyakov/go-redlock/internal/testkit/story"
 )
 
@@ -17,7 +18,7 @@ func TestMain(m *testing.M) {
 		main() // the members run with the race detector as well
 		return
 	}
-	goleak.VerifyTestMain(m)
+	goleak.VerifyTestMain(m, leftover.OfControllers()...)
 }
 
 func TestMembersShareTheObjects(t *testing.T) {

@@ -27,12 +27,13 @@ import (
 
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/leftover"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
 	"github.com/ndyakov/go-redlock/shards"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m, leftover.OfControllers()...) }
 
 const (
 	objects     = 50

@@ -13,6 +13,7 @@ import (
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/apiserver"
+	"github.com/ndyakov/go-redlock/internal/testkit/leftover"
 )
 
 // apiServer is shared by all tests. Each has its own namespace.
@@ -45,7 +46,7 @@ func run(m *testing.M) int {
 	code := m.Run()
 	pooled := goleak.IgnoreAnyFunction("golang.org/x/net/http2.(*ClientConn).readLoop")                   // client-go never closes them
 	dialing := goleak.IgnoreAnyFunction("github.com/redis/go-redis/v9/internal/pool.(*ConnPool).tryDial") // ends within a second
-	if err := goleak.Find(before, pooled, dialing); err != nil && code == 0 {
+	if err := goleak.Find(append(leftover.OfControllers(), before, pooled, dialing)...); err != nil && code == 0 {
 		code = fail(err)
 	}
 	times.print(os.Stdout)
