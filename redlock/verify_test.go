@@ -140,7 +140,7 @@ func newCluster(t *testing.T, n int) []*redistest.Server {
 		if i == n-1 {
 			persistence = redistest.WithArgs()
 		}
-		servers = append(servers, startClusterMember(t, persistence))
+		servers = append(servers, redistest.Start(t, redistest.WithClusterMode(), persistence))
 	}
 	ctx := t.Context()
 	for i, s := range servers {
@@ -161,20 +161,9 @@ func newCluster(t *testing.T, n int) []*redistest.Server {
 	return servers
 }
 
-// startClusterMember chooses a free port for the cluster bus. The default, 10000 above the server's, may not exist.
-func startClusterMember(t *testing.T, opts ...redistest.Option) *redistest.Server {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	_, port, err := net.SplitHostPort(l.Addr().String())
-	must(t, err)
-	must(t, l.Close())
-	return redistest.Start(t, append(opts, redistest.WithArgs("--cluster-enabled", "yes", "--cluster-port", port))...)
-}
-
 func TestVerifyCluster(t *testing.T) {
 	members := newCluster(t, 3)
-	alone := startClusterMember(t, redistest.WithAOF())
+	alone := redistest.Start(t, redistest.WithClusterMode(), redistest.WithAOF())
 	other := redistest.Start(t, redistest.WithAOF())
 
 	// Servers of two clusters, or of none, are independent. But a plain client does not follow the slots.

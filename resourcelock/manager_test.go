@@ -206,11 +206,11 @@ func TestFollowerServesProbesAndWebhooks(t *testing.T) {
 	}
 	var locks []*resourcelock.Lock
 	for _, id := range []string{"a", "b"} {
-		probes, err := redistest.FreeAddr()
+		probes, err := redistest.FreeAddr(t)
 		if err != nil {
 			t.Fatal(err)
 		}
-		hooks, err := redistest.FreeAddr()
+		hooks, err := redistest.FreeAddr(t)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -45,7 +45,7 @@ frontend redis
 // startHAProxy returns the address of an HAProxy in front of d.
 func startHAProxy(t *testing.T, d *redistest.Sentinel) string {
 	t.Helper()
-	addr, err := redistest.FreeAddr()
+	addr, err := redistest.FreeAddr(t)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,12 +15,14 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/port"
 )
 
 const (
 	loopback     = "127.0.0.1"
 	readyTimeout = 10 * time.Second
-	attempts     = 5 // a port that was free can be taken before the server has it
+	attempts     = 5 // another program can take a port before the server has it
 )
 
 // Redis is a redis-server process.
@@ -63,10 +65,11 @@ func (r *Redis) StartReplica(ctx context.Context) (*Redis, error) {
 }
 
 func startRedis(ctx context.Context, binary string, args []string) (*Redis, error) {
-	addr, err := freeAddr()
+	addr, release, err := port.Reserve()
 	if err != nil {
 		return nil, err
 	}
+	defer release() // by then the server listens
 	_, port, _ := net.SplitHostPort(addr)
 	k, pid, err := keep(binary, append([]string{"--bind", loopback, "--port", port,
 		"--save", "", "--appendonly", "no", "--dir", os.TempDir(), "--maxclients", "10000", "--loglevel", "warning"}, args...)...)
@@ -94,14 +97,6 @@ func (r *Redis) Close() error {
 	err := r.Client.Close()
 	r.keeper.end()
 	return err
-}
-
-func freeAddr() (string, error) {
-	l, err := net.Listen("tcp", loopback+":0")
-	if err != nil {
-		return "", err
-	}
-	return l.Addr().String(), l.Close()
 }
 
 // keeper is this program as a child process. It ends when its standard input does, even if the parent is killed.

@@ -17,6 +17,8 @@ import (
 
 	"k8s.io/client-go/util/cert"
 	"k8s.io/client-go/util/keyutil"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/port"
 )
 
 // storeTimeout lets an API server start on a busy machine.
@@ -67,8 +69,8 @@ func SyncedRedis(ctx context.Context, s *Store) error {
 }
 
 // Etcd is a cluster of one member.
-func Etcd(ctx context.Context, s *Store) (err error) {
-	if s.Addr, err = freeAddr(); err != nil {
+func Etcd(ctx context.Context, s *Store) error {
+	if err := s.reserveAddr(); err != nil {
 		return err
 	}
 	url := "http://" + s.Addr
@@ -77,12 +79,12 @@ func Etcd(ctx context.Context, s *Store) (err error) {
 }
 
 // APIServer is a kube-apiserver and its etcd.
-func APIServer(ctx context.Context, s *Store) (err error) {
+func APIServer(ctx context.Context, s *Store) error {
 	if err := Etcd(ctx, s); err != nil {
 		return err
 	}
 	etcd := s.Addr
-	if s.Addr, err = freeAddr(); err != nil {
+	if err := s.reserveAddr(); err != nil {
 		return err
 	}
 	key, err := keyutil.MakeEllipticPrivateKeyPEM()
@@ -102,6 +104,14 @@ func APIServer(ctx context.Context, s *Store) (err error) {
 		"--advertise-address", loopback, "--endpoint-reconciler-type", "none", "--service-cluster-ip-range", "10.0.0.0/24",
 		"--token-auth-file", tokenFile, "--service-account-issuer", url,
 		"--service-account-key-file", keyFile, "--service-account-signing-key-file", keyFile)
+}
+
+func (s *Store) reserveAddr() error {
+	addr, release, err := port.Reserve()
+	if err == nil {
+		s.Addr, s.closes = addr, append(s.closes, release)
+	}
+	return err
 }
 
 // run starts one of envtest's programs, and waits until it serves the probes.

@@ -4,19 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/port"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 )
 
@@ -36,10 +36,10 @@ func (s *Server) choosePorts() (err error) {
 	if s.sentinel != "" {
 		_ = os.Remove(s.sentinelFile()) // it may have a port from an earlier attempt
 	}
-	if s.addr, err = FreeAddr(); err != nil || !s.bus {
+	if s.addr, err = FreeAddr(s.tb); err != nil || !s.bus {
 		return err
 	}
-	bus, err := FreeAddr()
+	bus, err := FreeAddr(s.tb)
 	if err != nil {
 		return err
 	}
@@ -216,17 +216,11 @@ func (s *Server) logTail() string {
 
 const loopback = "127.0.0.1"
 
-// FreeAddr returns a loopback address with a port that is free. The port is below those that Linux and macOS give to outgoing
-// connections: one of these could take it before a server listens there, or while a server is down.
-func FreeAddr() (string, error) {
-	const lowest, highest, tries = 10_000, 32_767, 100
-	var err error
-	for range tries {
-		addr := net.JoinHostPort(loopback, strconv.Itoa(lowest+rand.IntN(highest-lowest+1)))
-		var l net.Listener
-		if l, err = net.Listen("tcp", addr); err == nil {
-			return addr, l.Close()
-		}
+// FreeAddr returns a loopback address that is reserved until the test ends.
+func FreeAddr(tb testing.TB) (string, error) {
+	addr, release, err := port.Reserve()
+	if err == nil {
+		tb.Cleanup(release)
 	}
-	return "", err
+	return addr, err
 }

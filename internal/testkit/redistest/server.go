@@ -18,7 +18,7 @@ import (
 const (
 	readyTimeout  = 10 * time.Second       // how long a server may take until it answers
 	probeInterval = 5 * time.Millisecond   // between two looks whether it does
-	attempts      = 5                      // a port that was free can be taken before the server has it
+	attempts      = 5                      // another program can take a port before the server has it
 	attemptPause  = 100 * time.Millisecond // between two of them
 	clientTimeout = 2 * time.Second        // of each operation of the client for inspection
 	logTailBytes  = 2000                   // how much of a server's log an error quotes
