@@ -159,7 +159,7 @@ func (s *settler) release(l *lease, answers chan<- bool) {
 	c.Handler = transport.HandlerFunc(func(_ *transport.Command, v any, err error) {
 		answered, deleted := err == nil || transport.IsReply(err), reportOf(v).Result == int64(1)
 		if answered {
-			s.update(l, l.releaseAnswered(i, create, deleted && (create != createPending || s.node.SendsOnce()), err))
+			s.update(l, l.releaseAnswered(i, create, deleted && (create != createPending || s.node.NeverRepeats()), err))
 		}
 		answers <- answered
 	})

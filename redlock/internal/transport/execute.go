@@ -105,12 +105,10 @@ func (s *sender) deliver(c *Command, v any, err error) {
 	}
 	isAnswer := err == nil || IsReply(err)
 	s.health.noteResult(isAnswer)
-	s.failing.Store(!isAnswer)
-	if s.answering.Load() != isAnswer {
-		s.answering.Store(isAnswer)
-		if isAnswer {
-			s.OnRecovery()
-		}
+	if !isAnswer {
+		s.last.Store(unanswered)
+	} else if s.last.Swap(answered) != answered {
+		s.OnRecovery()
 	}
 	if err != nil {
 		if !IsReply(err) {

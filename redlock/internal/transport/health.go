@@ -15,8 +15,8 @@ func (h *health) noteSend() {
 	}
 }
 
-func (h *health) noteResult(answered bool) {
-	if answered {
+func (h *health) noteResult(isAnswer bool) {
+	if isAnswer {
 		h.silentSince.Store(nil)
 	} else {
 		h.silentSince.Store(new(time.Time))

@@ -84,7 +84,7 @@ func (n *Node) Submit(c *Command) {
 // since the reload that followed. Then route waits for another reload, whose end the client does not tell.
 func (n *Node) route(key string) *sender {
 	to := n.senderFor(key)
-	for end := time.Now().Add(n.Timeout / 2); to.failing.Load() && time.Now().Before(end); to = n.senderFor(key) {
+	for end := time.Now().Add(n.Timeout / 2); to.last.Load() == unanswered && time.Now().Before(end); to = n.senderFor(key) {
 		if n.reloadState(); !backoff.Sleep(n.Closing, n.Timeout/20) {
 			break
 		}
@@ -163,8 +163,8 @@ func (n *Node) CanProcess() bool {
 	return ok
 }
 
-// SendsOnce reports whether no write is ever repeated, by the client or by the sender.
-func (n *Node) SendsOnce() bool { return n.CanProcess() && !n.tls }
+// NeverRepeats reports whether no write is ever repeated, by the client or by the sender.
+func (n *Node) NeverRepeats() bool { return n.CanProcess() && !n.tls }
 
 // SentOnce reports whether the reply to c is that of its only copy. Only the Handler of c may call it.
 func (n *Node) SentOnce(c *Command) bool { return n.CanProcess() && !c.Repeated() }

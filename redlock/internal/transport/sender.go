@@ -54,9 +54,8 @@ type sender struct {
 	maxSpacing    time.Duration // between the starts of two batches, while fewer than capacity are in flight
 	clientBatches bool          // every command is sent alone, because the client batches them
 
-	answering atomic.Bool // the node answered the last command
-	failing   atomic.Bool // it did not; at first neither is set
-	batching  atomic.Bool // the last batch had more than one command
+	last     atomic.Int32 // what became of the last command: 0 before the first, then answered or unanswered
+	batching atomic.Bool  // the last batch had more than one command
 
 	discarded atomic.Pointer[time.Time] // when discardIdle last ran
 
@@ -73,6 +72,8 @@ type sender struct {
 	more      chan bool     // true: there are more; false: the idle goroutine ends
 	idleTimer *time.Timer   // set while a goroutine may be idle
 }
+
+const answered, unanswered = 1, 2
 
 // submit queues c. It does not block.
 func (s *sender) submit(c *Command) {
@@ -182,7 +183,7 @@ func (s *sender) next(b *batch) bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(b.commands) > 0 && s.answering.Load() {
+	if len(b.commands) > 0 && s.last.Load() == answered {
 		s.roundTrip += (now.Sub(b.sent) - s.roundTrip) / 8
 	}
 	clear(b.commands)
