@@ -71,7 +71,7 @@ func (l *lease) prepareRenewal(c *transport.Command, ttl time.Duration, ms wire.
 		c.CallScript(wire.Renew, []wire.Arg{l.keyArg}, l.tokenArg, ms)
 		return
 	}
-	c.CallScript(wire.Renew, []wire.Arg{l.keyArg, l.witness.timerKey}, l.tokenArg, ms, wire.Milliseconds(wire.TimerKeep+ttl))
+	c.CallScript(wire.Renew, []wire.Arg{l.keyArg, l.witness.keys[3]}, l.tokenArg, ms, wire.Milliseconds(wire.TimerKeep+ttl))
 	c.Again = renewWithoutTimer
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -18,9 +17,6 @@ import (
 // Witness remembers what one contender has seen of a lease, from one Lock to the next: see WithLockDelay. It notices when Redis
 // knows less, and then raises the counter again. It is safe for concurrent use.
 type Witness struct {
-	timerKey  wire.Arg    // with forbidden, all that a renewal reads: thousands of Witnesses do not fit a cache
-	forbidden atomic.Bool // the record has been refused on some node, at some time
-
 	m               *Manager
 	log             logr.Logger
 	key, counterKey string
@@ -53,12 +49,10 @@ func (m *Manager) NewWitness(key, counterKey string, log logr.Logger) *Witness {
 		log = m.cfg.Logger
 	}
 	recordKey, timerKey, historyKey := wire.DelayKeys(key)
-	w := &Witness{
+	return &Witness{
 		m: m, log: log, key: key, counterKey: counterKey, nodes: make([]witnessed, len(m.peers)),
 		keys: []wire.Arg{key, cmp.Or(counterKey, key), recordKey, timerKey, historyKey},
 	}
-	w.timerKey = w.keys[3]
-	return w
 }
 
 // Holder is Manager.Holder for a contender whose leases have this TTL. If Redis has lost data, it also begins the lock delay.
@@ -208,10 +202,9 @@ func (w *Witness) noteReport(node int, r wire.Report, recorded bool) {
 
 // mayRecord reports whether scripts may use the record and the timer on a node. w may be nil.
 func (w *Witness) mayRecord(node int) (may bool) {
-	if w == nil || !w.forbidden.Load() {
-		return w != nil
+	if w != nil {
+		w.update(node, func(n *witnessed) { may = n.forbiddenAt.IsZero() || time.Since(n.forbiddenAt) > rightsInterval })
 	}
-	w.update(node, func(n *witnessed) { may = time.Since(n.forbiddenAt) > rightsInterval })
 	return may
 }
 
@@ -226,7 +219,6 @@ func (w *Witness) noteForbidden(node int, err error) bool {
 		return false
 	}
 	w.update(node, func(n *witnessed) { n.forbiddenAt = time.Now() })
-	w.forbidden.Store(true)
 	return true
 }
 
