@@ -53,7 +53,5 @@ func (t *term) onHealed(c *transport.Command, v any, err error) {
 		l.prepareAgree(again, t)
 		l.m.peers[c.Node].Submit(again)
 	}
-	if log := l.m.cfg.Logger.V(1); log.Enabled() {
-		go log.Info("Node had lost the lease", "key", l.key, "node", c.Node, "restored", put)
-	}
+	l.m.logAside(l.m.cfg.Logger.V(1), "Node had lost the lease", "key", l.key, "node", c.Node, "restored", put)
 }

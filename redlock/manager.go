@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/go-logr/logr"
+
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 	"github.com/ndyakov/go-redlock/redlock/internal/schedule"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
@@ -41,7 +43,8 @@ type Manager struct {
 	ctx    context.Context // ends when Close begins
 	cancel context.CancelFunc
 
-	fenced atomic.Bool // NewLock was called with fencing
+	fenced  atomic.Bool  // NewLock was called with fencing
+	logging atomic.Int32 // lines of logAside that are not written yet
 
 	mu      sync.Mutex
 	active  int           // operations and goroutines that have not ended
@@ -164,8 +167,8 @@ func (m *Manager) NewLock(key string, opts ...LockOption) *Lock {
 // progress is undone. Renewals end, and leases that are held are left to expire: their Locks report the loss in time. The
 // clients stay open, because they belong to the caller. Close may be called again.
 //
-// Close waits for commands that are not answered, and for the Observer, for twice the OperationTimeout at most. It
-// returns an error if a client still waits for a node then, or if the Observer is still busy.
+// Close waits for commands that are not answered, and for the Observer and the Logger, for twice the OperationTimeout
+// at most. It returns an error if one of them is still busy then.
 func (m *Manager) Close() error {
 	m.mu.Lock()
 	if !m.closing {
@@ -197,6 +200,9 @@ func (m *Manager) Close() error {
 func (m *Manager) describeUnfinished() string {
 	if m.events.isBusy() {
 		return "the Observer is still at work"
+	}
+	if m.logging.Load() > 0 {
+		return "the Logger is still at work"
 	}
 	return "a client is still waiting for a node that does not answer"
 }
@@ -252,4 +258,19 @@ func (m *Manager) spawn(f func()) bool {
 		f()
 	}()
 	return true
+}
+
+// logAside logs in another goroutine, for which Close waits: a slow logger must not delay other leases.
+func (m *Manager) logAside(log logr.Logger, message string, keysAndValues ...any) {
+	if !log.Enabled() {
+		return
+	}
+	m.logging.Add(1)
+	write := func() {
+		defer m.logging.Add(-1)
+		log.Info(message, keysAndValues...)
+	}
+	if !m.spawn(write) { // after Close, held leases still end
+		go write()
+	}
 }

@@ -220,9 +220,6 @@ func (t *term) expire() (release func()) {
 // errValidityOver is the error of a lease that ended by the clock.
 var errValidityOver = fmt.Errorf("%w: its validity is over", ErrLockLost)
 
-// logLoss logs in a goroutine of its own: a slow logger must not delay other leases.
 func (l *Lock) logLoss(message string, values ...any) {
-	if log := l.m.cfg.Logger; log.Enabled() {
-		go log.Info(message, append([]any{"key", l.key}, values...)...)
-	}
+	l.m.logAside(l.m.cfg.Logger, message, append([]any{"key", l.key}, values...)...)
 }

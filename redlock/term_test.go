@@ -3,6 +3,7 @@ package redlock_test
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,6 +13,27 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/redlock"
 )
+
+func TestCloseWaitsForTheLogOfALoss(t *testing.T) {
+	for writing, want := range map[time.Duration]string{
+		500 * time.Millisecond: "<nil>, 1 written",
+		time.Minute:            "redlock: closing: after 1s the Logger is still at work, 0 written",
+	} {
+		inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
+			var written atomic.Int32
+			slow := funcr.New(func(string, string) { time.Sleep(writing); written.Add(1) }, funcr.Options{})
+			p := w.instance(t, redlock.Config{Logger: slow})
+			l := p.NewLock("k")
+			must(t, l.TryLock(t.Context()))
+			<-l.Lost()
+			time.Sleep(time.Millisecond)
+			if got := fmt.Sprintf("%v, %d written", p.Close(), written.Load()); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+			time.Sleep(writing)
+		})
+	}
+}
 
 // A slow logger does not delay the report of another loss.
 func TestSlowLoggerDelaysNoOtherLoss(t *testing.T) {

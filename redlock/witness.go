@@ -174,7 +174,6 @@ func (w *Witness) evidence(node int, ttl time.Duration) wire.Evidence {
 	return e
 }
 
-// noteReport logs in other goroutines: a slow logger must not delay the replies for other leases.
 func (w *Witness) noteReport(node int, r wire.Report, recorded bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -183,20 +182,13 @@ func (w *Witness) noteReport(node int, r wire.Report, recorded bool) {
 	if r.TTL > 0 {
 		n.expect, w.lastTTL = wire.ExpectSeen, r.TTL
 	}
-	if !w.log.Enabled() {
-		return
-	}
 	if r.Raised {
-		w.m.spawn(func() {
-			w.log.Info("Raised a counter that Redis had lost", "key", w.counterKey, "node", node, "to", r.Counter)
-		})
+		w.m.logAside(w.log, "Raised a counter that Redis had lost", "key", w.counterKey, "node", node, "to", r.Counter)
 	}
 	if !w.hasAsked && (!recorded || transport.ForbidsCommand(r.InfoRefusal)) {
 		w.hasAsked = true
-		w.m.spawn(func() {
-			w.log.Info("The Redis user lacks rights: not every lease that Redis loses is noticed", "node", node,
-				"allow", fmt.Sprintf("~%s ~%s +info", w.keys[2], w.keys[3]))
-		})
+		w.m.logAside(w.log, "The Redis user lacks rights: not every lease that Redis loses is noticed", "node", node,
+			"allow", fmt.Sprintf("~%s ~%s +info", w.keys[2], w.keys[3]))
 	}
 }
 

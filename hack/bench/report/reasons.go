@@ -33,7 +33,7 @@ var reasons = map[limitName]string{
 const lastNode = "most of the difference is in Unlock, which waits for the third node so that it can name one that failed. The floor " +
 	"returns at the majority. Their CPU profiles have the same shape."
 
-const renewalsOnly = "A CPU profile shows only the renewals: their commands, the system calls for the clock and the network, and the " +
+const renewalsOnly = "a CPU profile shows only the renewals: their commands, the system calls for the clock and the network, and the " +
 	"heap of the schedule."
 
 const handOff = "each command is handed to the goroutine that batches for its node, and the answer is handed back. In a CPU profile, " +
