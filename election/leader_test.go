@@ -117,3 +117,37 @@ func TestCandidateDoesNotNameItselfAfterALostReply(t *testing.T) {
 		})
 	}
 }
+
+func TestReadLeaderWithoutRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := bubble.Redis(t)
+		h := newHistory()
+		reader := newCandidate(t, h, server, "reader")
+		if l, err := reader.ReadLeader(t.Context()); l != (Leader{}) || err != nil {
+			t.Errorf("before the first term it reads %+v, %v", l, err)
+		}
+		newCandidate(t, h, server, "a").run()
+		time.Sleep(time.Second)
+		if l, err := reader.ReadLeader(t.Context()); l.Identity != "a" || l.Epoch != 1 || err != nil {
+			t.Errorf("it reads %+v, %v; want a, with epoch 1", l, err)
+		}
+	})
+}
+
+func TestNotedTermThatRedisHasForgottenDelaysTheNext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := bubble.Redis(t)
+		h := newHistory()
+		a := newCandidate(t, h, server, "a")
+		a.NoteTerm(7)
+		if _, err := a.ReadLeader(t.Context()); err != nil { // it begins the delay
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		a.run()
+		time.Sleep(20 * time.Second)
+		if terms := h.of("a", "started"); len(terms) != 1 || terms[0].epoch != 8 || terms[0].at.Round(100*time.Millisecond) != 15*time.Second {
+			t.Errorf("want one term, after 15s and with epoch 8:%v", h)
+		}
+	})
+}
