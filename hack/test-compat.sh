@@ -18,4 +18,10 @@ for package in $packages; do
 	broken=$(cd "$package" && "$apidiff" -incompatible "$old/$package/api" . | sed '/: changed from \(.*\) to \1$/d')
 	[ -z "$broken" ] || { printf '%s breaks programs:\n%s\n' "$package" "$broken" >&2; exit 1; }
 done
-RELEASED_REDLOCK=$old/redlock.bin exec "$GO" test -tags compat -vet=off -count=1 "$@" ./test/compat
+members=$(mktemp -d)
+trap 'rm -rf "$members"' EXIT
+member=$PWD/test/compat/testdata/member/main.go
+"$GO" -C "$old" build -o "$members/released" "$member"
+"$GO" build -o "$members/present" "$member"
+export RELEASED_REDLOCK=$old/redlock.bin RELEASED_MEMBER=$members/released PRESENT_MEMBER=$members/present
+"$GO" test -tags compat -vet=off -count=1 "$@" ./test/compat

@@ -1,2 +1,2 @@
-// Package compat runs the released command beside the present one. hack/test-compat.sh builds it.
+// Package compat runs the released command, and members of shards, beside the present ones. hack/test-compat.sh builds them.
 package compat
