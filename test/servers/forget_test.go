@@ -158,6 +158,10 @@ func replicasAmong(t *testing.T, servers []*redistest.Server, primaryAddr string
 	})
 }
 
+func sentinelURL(d *redistest.Sentinel) string {
+	return "redis-sentinel://" + strings.Join(d.Addrs(), ",") + "?master_name=" + d.Name()
+}
+
 // The old primary accepts writes all the time. The judge of each contest checks that two never lead, and that epochs grow.
 func TestPrimaryIsCutOffTogetherWithTheLeader(t *testing.T) {
 	t.Parallel()
@@ -167,11 +171,25 @@ func TestPrimaryIsCutOffTogetherWithTheLeader(t *testing.T) {
 		d := redistest.StartSentinelWithTwoReplicas(t)
 		primary := d.Primary()
 		replicas := replicasAmong(t, d.Servers(), d.Proxy(primary).Addr())
-		contests := elections(t, beside(primary, onSentinel(d)), config, everywhere,
-			"redis-sentinel://"+strings.Join(d.Addrs(), ",")+"?master_name="+d.Name())
+		contests := elections(t, beside(primary, onSentinel(d)), config, everywhere, sentinelURL(d))
 		d.Proxy(primary).Refuse()
 		wantSecondTerms(t, contests, replicas, func(s *redistest.Server) bool { return d.Err() == nil && d.Primary() == s })
 		do(t, primary, "SET any 1")
+	})
+	t.Run("Sentinel with one replica", func(t *testing.T) {
+		t.Parallel()
+		d := redistest.StartProxiedSentinel(t)
+		primary, replica := d.Primary(), d.Replica()
+		contests := elections(t, beside(primary, onSentinel(d)), redlock.Config{Volatile: true, ReplicaAcks: 1}, everywhere, sentinelURL(d))
+		d.Proxy(primary).Refuse()
+		time.Sleep(2*brief.lease + brief.retry) // the old term and a lock delay would have ended
+		for _, x := range contests {
+			if x.leader() != nil || len(x.judge.history()) != 1 {
+				t.Errorf("%v: somebody has led without a replica: %s", x, x.logs())
+			}
+		}
+		d.Proxy(primary).Accept()
+		wantSecondTerms(t, contests, []*redistest.Server{replica, primary}, func(s *redistest.Server) bool { return d.Err() == nil && d.Primary() == s })
 	})
 	t.Run("Cluster", func(t *testing.T) {
 		t.Parallel()
