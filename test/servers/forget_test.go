@@ -128,14 +128,26 @@ func successor(t *testing.T, replicas []*redistest.Server) *redistest.Server {
 	return nil
 }
 
+// confirmsWrites reports whether a replica of s does. After a full synchronization it is online up to a second earlier.
+func confirmsWrites(t *testing.T, s *redistest.Server) bool {
+	pipe := s.Client().Pipeline()
+	set, wait := pipe.Set(t.Context(), "any", 1, 0), pipe.Do(t.Context(), "WAIT", 1, 50)
+	_, _ = pipe.Exec(t.Context())
+	return set.Err() == nil && wait.Val() != int64(0) && wait.Err() == nil
+}
+
 // wantSecondTerms waits until each contest has a second term, one lock delay after the servers are back: they have a successor,
-// and all name it. Sentinels sometimes fail over twice, and then the time begins again.
+// all name it, and its writes are confirmed. Sentinels sometimes fail over twice, and then the time begins again.
 func wantSecondTerms(t *testing.T, contests []*contest, replicas []*redistest.Server, named func(*redistest.Server) bool) {
 	var primary *redistest.Server
 	var back time.Time
+	var confirmed bool
 	for begin := time.Now(); len(contests) > 0; time.Sleep(50 * time.Millisecond) {
 		if s := successor(t, replicas); s == nil || s != primary || !named(s) {
-			primary, back = s, time.Now()
+			primary, back, confirmed = s, time.Now(), false
+		} else if !confirmed {
+			confirmed = confirmsWrites(t, s)
+			back = time.Now()
 		}
 		contests = slices.DeleteFunc(contests, func(x *contest) bool {
 			switch h := x.judge.history(); {
@@ -180,7 +192,7 @@ func TestPrimaryIsCutOffTogetherWithTheLeader(t *testing.T) {
 		t.Parallel()
 		d := redistest.StartProxiedSentinel(t)
 		primary, replica := d.Primary(), d.Replica()
-		contests := elections(t, beside(primary, onSentinel(d)), redlock.Config{Volatile: true, ReplicaAcks: 1}, everywhere, sentinelURL(d))
+		contests := elections(t, beside(primary, onSentinel(d)), config, everywhere, sentinelURL(d))
 		d.Proxy(primary).Refuse()
 		time.Sleep(2*brief.lease + brief.retry) // the old term and a lock delay would have ended
 		for _, x := range contests {
