@@ -260,17 +260,21 @@ func (m *Manager) spawn(f func()) bool {
 	return true
 }
 
+// spawnReport is spawn, but it runs f also after Close: held leases still end then, and that is reported.
+func (m *Manager) spawnReport(f func()) {
+	if !m.spawn(f) {
+		go f()
+	}
+}
+
 // logAside logs in another goroutine, for which Close waits: a slow logger must not delay other leases.
 func (m *Manager) logAside(log logr.Logger, message string, keysAndValues ...any) {
 	if !log.Enabled() {
 		return
 	}
 	m.logging.Add(1)
-	write := func() {
+	m.spawnReport(func() {
 		defer m.logging.Add(-1)
 		log.Info(message, keysAndValues...)
-	}
-	if !m.spawn(write) { // after Close, held leases still end
-		go write()
-	}
+	})
 }

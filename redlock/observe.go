@@ -109,9 +109,7 @@ func (q *eventQueue) add(e Event) {
 		return
 	}
 	q.working = true
-	if !q.m.spawn(q.deliver) { // after Close, held leases still end
-		go q.deliver()
-	}
+	q.m.spawnReport(q.deliver)
 }
 
 func (q *eventQueue) deliver() {
