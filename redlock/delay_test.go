@@ -167,6 +167,36 @@ func TestRollbackOnTheSameServerDelaysAWitness(t *testing.T) {
 	}
 }
 
+// The lease of an earlier term is back, so the delay could be that of a term which has survived the restart.
+func TestHigherCounterBeginsADelayAgainOnlyIfThisServerHadIt(t *testing.T) {
+	s := newSite(t, 1)
+	cfg := redlock.Config{OperationTimeout: 5 * time.Second}
+	a, _ := delayed(s.manager(t, cfg))
+	late, _ := delayed(s.manager(t, cfg))
+	must(t, a.TryLock(t.Context()))
+	must(t, s.servers[0].Client().Save(t.Context()).Err())
+	mustRelease(t, a)
+	must(t, a.TryLock(t.Context()))
+	wantIs(t, late.TryLock(t.Context()), redlock.ErrNotAcquired)
+	s.servers[0].Restart()
+	first, _ := delayed(s.manager(t, cfg))
+	wantIs(t, first.TryLock(t.Context()), redlock.ErrNotAcquired)
+	timer := s.at(t, 0, "k:timer")
+
+	eventually(t, 5*time.Second, "the late contender has raised the counter", func() bool {
+		return late.TryLock(t.Context()) != nil && s.at(t, 0, "counter") == "2"
+	})
+	if now := s.at(t, 0, "k:timer"); now != timer || !strings.HasSuffix(now, "delay server") {
+		t.Errorf("a counter from before the restart has changed the delay from %q to %q", timer, now)
+	}
+
+	must(t, s.servers[0].Client().Set(t.Context(), "counter", 1, 0).Err())
+	wantIs(t, late.TryLock(t.Context()), redlock.ErrNotAcquired)
+	if now := s.at(t, 0, "k:timer"); !strings.HasSuffix(now, "delay counter") {
+		t.Errorf("after a rollback on the same server the delay is %q", now)
+	}
+}
+
 func TestUserWithoutTheRecordHasALockDelayFromWhatItSaw(t *testing.T) {
 	s := newSite(t, 1)
 	admin := s.servers[0].Client()

@@ -33,6 +33,7 @@ type Witness struct {
 // witnessed is what a Witness has seen on one node.
 type witnessed struct {
 	counter            uint64
+	run                string // of the server that had this counter last
 	expect             wire.Expectation
 	confirmedRun       string
 	forbiddenAt        time.Time // when the user was last refused the record
@@ -164,7 +165,9 @@ func (w *Witness) evidence(node int, ttl time.Duration) wire.Evidence {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	n := &w.nodes[node]
-	e := wire.Evidence{TTL: max(ttl, w.lastTTL), Seen: n.counter, Known: max(w.known, w.heard), Expect: n.expect, ConfirmedRun: n.confirmedRun}
+	e := wire.Evidence{
+		TTL: max(ttl, w.lastTTL), Seen: n.counter, SeenRun: n.run, Known: max(w.known, w.heard), Expect: n.expect, ConfirmedRun: n.confirmedRun,
+	}
 	if w.m.cfg.Volatile {
 		e.Expect = wire.ExpectAlways
 	}
@@ -178,7 +181,9 @@ func (w *Witness) noteReport(node int, r wire.Report, recorded bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	n := &w.nodes[node]
-	n.counter = max(n.counter, r.Counter)
+	if r.Counter >= n.counter {
+		n.counter, n.run = r.Counter, r.Run
+	}
 	if r.TTL > 0 {
 		n.expect, w.lastTTL = wire.ExpectSeen, r.TTL
 	}

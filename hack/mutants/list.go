@@ -90,8 +90,11 @@ var mutants = []mutant{
 		"or expect ~= '' or",
 		"or"}},
 	{"a lower counter is no evidence", "redlock.TestUserWithoutTheRecordHasALockDelayFromWhatItSaw", scripts + "delay.lua", []string{
-		"if less(count, seen) then",
+		"if behind then",
 		"if false then"}},
+	{"a delay covers a later rollback", "redlock.TestHigherCounterBeginsADelayAgainOnlyIfThisServerHadIt", scripts + "delay.lua", []string{
+		"and seen_run ~= run",
+		""}},
 	{"a usual record hides a lower counter", "redlock.TestRollbackOnTheSameServerDelaysAWitness", scripts + "delay.lua", []string{
 		"or count ~= seen and less(count, seen) then",
 		"then"}},

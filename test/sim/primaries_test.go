@@ -40,8 +40,7 @@ func runSecondPrimary(t *testing.T, seed uint64, _ bool) (timeline string, fault
 	var working atomic.Int32
 	var survived atomic.Bool // a term has lasted to its end on the new primary
 	var highest atomic.Uint64
-	begin, movesLate := time.Now(), promoted+upTo(3*ttl)
-	for c, moves := range []time.Duration{promoted, movesLate, time.Hour} {
+	for c, moves := range []time.Duration{promoted, promoted + upTo(3*ttl), time.Hour} {
 		var side atomic.Int32
 		links, works := [2]*bubble.Link{bubble.NewLink(primaries[0]), bubble.NewLink(primaries[1])}, retry+upTo(3*ttl)
 		defer time.AfterFunc(moves+1, func() { side.Store(1); links[0].Cut() }).Stop()
@@ -81,9 +80,6 @@ func runSecondPrimary(t *testing.T, seed uint64, _ bool) (timeline string, fault
 	replicas[1].Store(1)
 	w.note("it has the replica")
 	before := highest.Load()
-	if movesLate < replicated+ttl { // while the replicated lease is there, a higher counter begins the delay again
-		time.Sleep(movesLate - time.Since(begin))
-	}
 	if time.Sleep(ttl + retry + 10*time.Millisecond); working.Load() == 0 && highest.Load() == before && !survived.Load() {
 		w.judge.report("nobody leads")
 	}

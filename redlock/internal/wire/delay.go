@@ -32,6 +32,7 @@ type Evidence struct {
 	Note         string        // the Entry of the term, or ""
 	TTL          time.Duration // of a delay
 	Seen         uint64        // the highest value of the counter on this node
+	SeenRun      string        // the run of the server that had this value, or ""
 	Known        uint64        // the highest fencing token anywhere
 	Expect       Expectation
 	ConfirmedRun string // the run of the server whose writes the replicas have confirmed
@@ -39,7 +40,7 @@ type Evidence struct {
 
 // Args returns the last arguments of a script in Delayed, with a new nonce.
 func (e Evidence) Args() []Arg {
-	return []Arg{e.Note, Milliseconds(e.TTL), NewToken(), e.Seen, max(e.Known, e.Seen), string(e.Expect), e.ConfirmedRun}
+	return []Arg{e.Note, e.SeenRun, Milliseconds(e.TTL), NewToken(), e.Seen, max(e.Known, e.Seen), string(e.Expect), e.ConfirmedRun}
 }
 
 // Report is the reply of a script in Delayed. A release with nothing to report has the reply of the plain script.
@@ -53,7 +54,7 @@ type Report struct {
 	Counter     uint64
 	Raised      bool          // the script has raised the counter
 	TTL         time.Duration // of the last term; 0 without a record
-	Run         string        // the replication ID, if Unconfirmed; "" if INFO is refused
+	Run         string        // the replication ID; "" if INFO is refused
 	InfoRefusal string        // the error of INFO
 	Unconfirmed bool          // the delay begins again until a caller names Run as its ConfirmedRun
 }
@@ -75,18 +76,18 @@ func ParseReport(reply Reply) (Report, bool) {
 	number := func(i int) int64 { n, _ := fields[i].(int64); return n }
 	text := func(i int) string { s, _ := fields[i].(string); return s }
 	ttl, _ := strconv.ParseInt(text(2), 10, 64)
-	r := Report{Result: fields[0], TTL: time.Duration(ttl) * time.Millisecond}
+	r := Report{Result: fields[0], TTL: time.Duration(ttl) * time.Millisecond, Run: text(3)}
 	r.Counter, _ = strconv.ParseUint(text(1), 10, 64)
 	if len(fields) == shortReport {
 		return r, true
 	}
-	r.Run, r.Unconfirmed, r.Raised, r.InfoRefusal = text(5), number(6) == 1, number(7) == 1, text(8)
-	if ms := number(3); ms > 0 {
-		timer := Decode(text(4))
+	r.Unconfirmed, r.Raised, r.InfoRefusal = number(6) == 1, number(7) == 1, text(8)
+	if ms := number(4); ms > 0 {
+		timer := Decode(text(5))
 		r.Delay, r.Why, r.Nonce = TTL(ms), reasons[timer.Metadata], timer.Token
 	}
 	return r, true
 }
 
 // The number of fields of a Report: without a delay or anything else unusual, and with all.
-const shortReport, fullReport = 3, 9
+const shortReport, fullReport = 4, 9

@@ -36,10 +36,10 @@ var (
 
 // Delayed has the variants of scripts for a lease with a lock delay. They take Evidence, and return a Report.
 var Delayed = map[*Script]*Script{
-	Acquire: load("987ba3be7cf3e7421f6d48bb1301bf81bf08da53", "counter", "history", "delay", "acquire", "delay_acquire"),
-	Propose: load("fab0575366b4ed28ea6b09f5ee8ae68449460978", "counter", "history", "delay", "propose", "delay_acquire"),
-	Release: load("18ff5505da0ed2087dbf92b3187e708a9e8c87a9", "counter", "history", "delay", "release", "delay_release"),
-	Read:    load("9929c35b75ab595adb286e41402dee293eab76eb", "counter", "delay", "read", "delay_read"),
+	Acquire: load("f6e629630fd303fcd048697ff6abee17090d48fe", "counter", "history", "delay", "acquire", "delay_acquire"),
+	Propose: load("b0c6b380a5cd116b627111a0175a4bf4e8ef4556", "counter", "history", "delay", "propose", "delay_acquire"),
+	Release: load("85f0b003ac2050a83ffd59a53a607703292b7e8c", "counter", "history", "delay", "release", "delay_release"),
+	Read:    load("f091dbe2b6b08eb214b27c1cda0a641b4b499d8c", "counter", "delay", "read", "delay_read"),
 }
 
 //go:embed scripts

@@ -5,12 +5,12 @@
 --   KEYS[4] the timer: the token of the term, or 'nonce::why' of a delay; either ends when only KEEP is left of its TTL
 --           or 'for:successor' while the lease is reserved, after a release whose record ended in ':for:successor'
 --   KEYS[5] the history, if it is kept: see history.lua
--- Without KEYS[3] and KEYS[4] a delay takes the place of the lease. The last seven arguments are those of wire.Evidence.
+-- Without KEYS[3] and KEYS[4] a delay takes the place of the lease. The last eight arguments are those of wire.Evidence.
 -- A handover waits for these scripts, so its path converts no numbers and parses little: on an idle server that is most of the time.
 local KEEP = 2592000000
 local n = #ARGV
 local ttl, nonce, seen, known, expect, confirmed = ARGV[n - 5], ARGV[n - 4], ARGV[n - 3], ARGV[n - 2], ARGV[n - 1], ARGV[n]
-local note, fenced = ARGV[n - 6], KEYS[2] ~= KEYS[1]
+local note, seen_run, fenced = ARGV[n - 7], ARGV[n - 6], KEYS[2] ~= KEYS[1]
 
 local count = fenced and redis.pcall('GET', KEYS[2]) or '0'
 local record, timer, run, info, refusal
@@ -69,8 +69,11 @@ if not run or type(count) ~= 'string' or record ~= state .. ':' .. count .. ':' 
   elseif state == 'open' and not timer then
     why = 'timer'
   end
-  if less(count, seen) then
+  local behind = less(count, seen)
+  if behind then
     local left, value = delay()
+    -- The counter of an earlier server was lost before the delay began, even if a lease has come back.
+    if timer and last_run == run and seen_run ~= '' and seen_run ~= run then left, value = redis.call('PTTL', KEYS[4]) - KEEP, timer end
     if left <= 0 or #value == 40 then why = 'counter' end -- a delay that runs already began after the loss
   end
   last_run = run or last_run
@@ -85,18 +88,16 @@ if not run or type(count) ~= 'string' or record ~= state .. ':' .. count .. ':' 
     redis.call('SET', KEYS[2], count)
   end
   raise(last_count or '0')
-  if why then
-    raise(known)
-    if KEYS[3] then store('open') end
-  end
+  if why or behind then raise(known) end
+  if why and KEYS[3] then store('open') end
 end
 
 -- Returns the result of plain() with a wire.Report. left and value are those of delay().
 local function report(result, left, value)
   if type(result) == 'table' and result.err then return result end
   if left > 0 then raise(known) end
-  if left <= 0 and raised == 0 and last_run ~= 'unconfirmed' and not refusal then return {result, count, last_ttl or '0'} end
-  return {result, count, last_ttl or '0', left, value, run or '', last_run == 'unconfirmed' and 1 or 0, raised, refusal or ''}
+  if left <= 0 and raised == 0 and last_run ~= 'unconfirmed' and not refusal then return {result, count, last_ttl or '0', run or ''} end
+  return {result, count, last_ttl or '0', run or '', left, value, last_run == 'unconfirmed' and 1 or 0, raised, refusal or ''}
 end
 
 local function plain()
