@@ -20,7 +20,7 @@ type Witness struct {
 	m               *Manager
 	log             logr.Logger
 	key, counterKey string
-	keys            []wire.Arg // of delay.lua
+	keys            []wire.Arg // of state.lua
 
 	mu       sync.Mutex
 	known    uint64        // the highest fencing token

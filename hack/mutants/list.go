@@ -95,9 +95,18 @@ var mutants = []mutant{
 	{"a delay covers a later rollback", "redlock.TestHigherCounterBeginsADelayAgainOnlyIfThisServerHadIt", scripts + "delay.lua", []string{
 		"and seen_run ~= run",
 		""}},
-	{"a usual record hides a lower counter", "redlock.TestRollbackOnTheSameServerDelaysAWitness", scripts + "delay.lua", []string{
-		"or count ~= seen and less(count, seen) then",
-		"then"}},
+	{"a usual record hides a lower counter", "redlock.TestRollbackOnTheSameServerDelaysAWitness", scripts + "state.lua", []string{
+		"and (count == seen or less(seen, count))",
+		""}},
+	{"the shortcut ignores the timer", "redlock/internal/wire.TestShortcutsChangeNothing", scripts + "usual_acquire.lua", []string{
+		"not held and not timer and",
+		"not held and"}},
+	{"the shortcut ignores the floor", "redlock/internal/wire.TestShortcutsChangeNothing", scripts + "usual_acquire.lua", []string{
+		"and not less(count, ARGV[4])",
+		""}},
+	{"the shortcut releases any lease", "redlock/internal/wire.TestShortcutsChangeNothing", scripts + "usual_release.lua", []string{
+		"and string.sub(held, 1, 40) == timer",
+		""}},
 	{"another server is no evidence", "redlock.TestRestartFromAnOlderSnapshotDelaysANewcomer", scripts + "delay.lua", []string{
 		"and last_run ~= run then",
 		"and false then"}},

@@ -70,6 +70,10 @@ var reasons = map[string]string{
 // ParseReport reads the reply of a script in Delayed. It reports false for any other.
 func ParseReport(reply Reply) (Report, bool) {
 	fields, _ := reply.([]Reply)
+	if record, _ := reply.(string); strings.Count(record, ":") == 3 { // of usual_acquire.lua
+		f := strings.Split(record, ":")
+		fields = []Reply{f[1], f[1], f[2], f[3]}
+	}
 	if len(fields) != shortReport && len(fields) != fullReport {
 		return Report{}, false
 	}

@@ -20,26 +20,26 @@ var (
 	Acquire  = load("d119c8acd9765d6b63326a7b1f8868a9dd7dc14b", "counter", "acquire")
 	Propose  = load("c65f6991a7e0ac2b56b9a073e9b6181c64ff9d65", "counter", "propose")
 	Agree    = load("e4ae339a0a23b0fb1abaaea6bc980cabba1fd9c4", "counter", "agree")
-	Renew    = load("19aa9400ea9ac1b1bf3d84a78382eaf58975b418", "renew")
+	Renew    = load("ebc29e847a6e36efe3210da79ff5b76ab5091cca", "renew")
 	Release  = load("6a642e45cf0000336ad9d8fde0a79062cb73e030", "release")
 	Metadata = load("7e04d6dbee2ed26b12f585b4a24b0ec7e3dcb4e9", "metadata")
-	Request  = load("142a3c9c69d9c102d92fb99fbdfc691628c05417", "request")
+	Request  = load("545bc8767f01bd1853a67665913b4c2387b1f5f4", "request")
 	ReadTTL  = load("958749096bd96979f5cbd9b8256e177572467fb2", "ttl")
 	Read     = load("d78b793df3b672eb3e7c2ea459944969c67280a6", "read")
 	Announce = load("340c6f69a1d63f4f2819ef0c02fcdd70379863f9", "announce")
 	Raise    = load("3a5512b2cc2d71a7642dec0e09f2627e74487843", "counter", "raise")
 	Probe    = load("2ef492220a5bfd9a1088594e4c2ebf6e9cdfa093", "counter", "probe")
 	Store    = load("15661add0349b53ffca99ef757829cb24c790bbb", "store")
-	History  = load("500f195c8a66d916d66061b3c8eafd77d7f2a27e", "history", "history_read")
+	History  = load("acf7c9fee38904b5ec74f9a1741525a4b2444adc", "history", "history_read")
 	Uptime   = load("099cdf9db0352183fad52572e4628c34eed44970", "uptime")
 )
 
 // Delayed has the variants of scripts for a lease with a lock delay. They take Evidence, and return a Report.
 var Delayed = map[*Script]*Script{
-	Acquire: load("f6e629630fd303fcd048697ff6abee17090d48fe", "counter", "history", "delay", "acquire", "delay_acquire"),
-	Propose: load("b0c6b380a5cd116b627111a0175a4bf4e8ef4556", "counter", "history", "delay", "propose", "delay_acquire"),
-	Release: load("85f0b003ac2050a83ffd59a53a607703292b7e8c", "counter", "history", "delay", "release", "delay_release"),
-	Read:    load("f091dbe2b6b08eb214b27c1cda0a641b4b499d8c", "counter", "delay", "read", "delay_read"),
+	Acquire: load("33462318dc40b0f7a9f5145e8addff86a13154ec", "counter", "history", "history_begin", "state", "usual_acquire", "delay", "acquire", "delay_acquire"),
+	Propose: load("35b323a746e497a8b3c85efecf62cd0fb8b97654", "counter", "history", "history_begin", "state", "delay", "propose", "delay_acquire"),
+	Release: load("96973dbbb50946a1cdb38281edf897cd36e208ed", "counter", "history", "history_end", "state", "usual_release", "delay", "release", "delay_release"),
+	Read:    load("c105e4e4ee4b92235c9021021a5f98b0423d453f", "counter", "state", "delay", "read", "delay_read"),
 }
 
 //go:embed scripts

@@ -1,30 +1,7 @@
--- The lock delay: a lease that has vanished is not free. docs/guarantees.md has the rules.
+-- The lock delay: a lease that has vanished is not free. docs/guarantees.md has the rules, and state.lua the keys.
 -- A plain script follows this file as the body of plain(), and then one of delay_*.lua, which calls it.
---   KEYS[1] the lease   KEYS[2] the counter, or KEYS[1] without fencing
---   KEYS[3] the record of the last term, 'state:counter:ttl:run'; it has no TTL, so volatile-* does not evict it
---   KEYS[4] the timer: the token of the term, or 'nonce::why' of a delay; either ends when only KEEP is left of its TTL
---           or 'for:successor' while the lease is reserved, after a release whose record ended in ':for:successor'
---   KEYS[5] the history, if it is kept: see history.lua
--- Without KEYS[3] and KEYS[4] a delay takes the place of the lease. The last eight arguments are those of wire.Evidence.
--- A handover waits for these scripts, so its path converts no numbers and parses little: on an idle server that is most of the time.
 local KEEP = 2592000000
-local n = #ARGV
-local ttl, nonce, seen, known, expect, confirmed = ARGV[n - 5], ARGV[n - 4], ARGV[n - 3], ARGV[n - 2], ARGV[n - 1], ARGV[n]
-local note, seen_run, fenced = ARGV[n - 7], ARGV[n - 6], KEYS[2] ~= KEYS[1]
-
-local count = fenced and redis.pcall('GET', KEYS[2]) or '0'
-local record, timer, run, info, refusal
-if KEYS[3] then
-  record, timer, info = redis.pcall('GET', KEYS[3]), redis.call('GET', KEYS[4]), redis.pcall('INFO', 'replication')
-  if type(info) == 'string' then
-    local at = string.find(info, 'master_replid:', 1, true) -- a pattern would be tried at every byte
-    run = at and string.match(info, '^%x+', at + 14)
-  else
-    info, refusal = nil, info and info.err
-  end
-end
-
-local state, last_ttl, last_run, successor, reserved = timer and 'open' or 'closed', ttl, run
+local last_ttl, last_run, successor, reserved = ttl, run
 local function store(new_state)
   state = new_state
   redis.call('SET', KEYS[3], state .. ':' .. count .. ':' .. last_ttl .. ':' .. (last_run or ''))
@@ -46,9 +23,7 @@ local function delay()
   return redis.call('PTTL', KEYS[4]) - KEEP, timer
 end
 
--- Mostly the record is just what this caller would have written on this server, and then there is no evidence of a loss.
-if not run or type(count) ~= 'string' or record ~= state .. ':' .. count .. ':' .. ttl .. ':' .. run
-    or count ~= seen and less(count, seen) then
+if not usual then
   count = fenced and counter() or '0'
   if type(count) == 'table' then return count end
   local last_count

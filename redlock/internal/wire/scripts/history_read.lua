@@ -1,4 +1,4 @@
--- Reads the history. The keys are those of delay.lua.
+-- Reads the history. The keys are those of state.lua.
 --   ARGV[1] unused  ARGV[2] the time in ms  ARGV[3] KEEP of delay.lua
 -- Returns the counter, and the entries.
 local count = KEYS[2] ~= KEYS[1] and redis.call('GET', KEYS[2]) or '0'

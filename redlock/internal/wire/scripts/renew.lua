@@ -1,6 +1,6 @@
 -- Extends the TTL of a lease if it has this token.
 --   KEYS[1] the lease   ARGV[1] token  ARGV[2] TTL in ms
---   With a lock delay: KEYS[2] the timer of delay.lua  ARGV[3] its TTL in ms
+--   With a lock delay: KEYS[2] the timer of state.lua  ARGV[3] its TTL in ms
 -- Returns 1 if the TTL was extended, 2 if it was and the release is requested, 0 if the lease does not have this token.
 local held = redis.pcall('GET', KEYS[1])
 if type(held) == 'table' then return held end

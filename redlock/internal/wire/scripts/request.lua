@@ -1,6 +1,6 @@
 -- Marks a lease so that the answer to the next renewal asks its holder to release it.
 --   KEYS[1] the lease   ARGV[1] token of the holder
---   To name a successor: KEYS[2] the record of delay.lua  ARGV[2] its identity
+--   To name a successor: KEYS[2] the record of state.lua  ARGV[2] its identity
 -- Returns 1 if the lease is marked; 0 if it does not have this token, or is the bare token.
 local held = redis.pcall('GET', KEYS[1])
 if type(held) == 'table' then return held end
