@@ -26,8 +26,8 @@ var reasons = map[limitName]string{
 	{"elections-handover-100", contender.OursElection, "p50"}: "every follower is woken and reads who leads, and here all share 2 cores " +
 		"with the server. In a CPU profile their commands and system calls take most of the time. etcd wakes one candidate.",
 	{"lock-delay", contender.OursDelayed, "handover to plain"}: "the release and each acquisition also read the record, the timer and " +
-		"the replication ID, and write two more keys. By the server's slow log these three scripts take about 115 us longer together, " +
-		"and syncing their longer log takes about 65 us more. The cost is fixed, so the ratio is higher on a faster disk.",
+		"the replication ID, and write two more keys. By the server's slow log these three scripts take about 80 us longer together, " +
+		"and the log that it syncs is almost three times as long. So the ratio is higher on a faster disk, or a slower CPU.",
 	{"lock-delay", contender.OursDelayed, "renewal to plain"}: "the script moves the timer too, and the server logs both writes as a transaction.",
 }
 

@@ -1,6 +1,9 @@
 package wire
 
 import (
+	"encoding/binary"
+	"encoding/hex"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"time"
@@ -38,9 +41,19 @@ type Evidence struct {
 	ConfirmedRun string // the run of the server whose writes the replicas have confirmed
 }
 
-// Args returns the last arguments of a script in Delayed, with a new nonce.
+// Args returns the last arguments of a script in Delayed, with a new nonce. What only delay.lua reads is one argument, and the
+// nonce is not from crypto/rand, because a handover waits for both. A nonce must be unique, not secret.
 func (e Evidence) Args() []Arg {
-	return []Arg{e.Note, e.SeenRun, Milliseconds(e.TTL), NewToken(), e.Seen, max(e.Known, e.Seen), string(e.Expect), e.ConfirmedRun}
+	var nonce [TokenLength / 2]byte
+	for i := 0; i < len(nonce); i += 4 {
+		binary.LittleEndian.PutUint32(nonce[i:], rand.Uint32())
+	}
+	rest := append(hex.AppendEncode(make([]byte, 0, 160), nonce[:]), ':')
+	rest = strconv.AppendUint(rest, max(e.Known, e.Seen), 10)
+	for _, field := range [...]string{string(e.Expect), e.ConfirmedRun, e.SeenRun} {
+		rest = append(append(rest, ':'), field...)
+	}
+	return []Arg{e.Note, Milliseconds(e.TTL), e.Seen, string(rest)}
 }
 
 // Report is the reply of a script in Delayed. A release with nothing to report has the reply of the plain script.

@@ -36,10 +36,10 @@ var (
 
 // Delayed has the variants of scripts for a lease with a lock delay. They take Evidence, and return a Report.
 var Delayed = map[*Script]*Script{
-	Acquire: load("33462318dc40b0f7a9f5145e8addff86a13154ec", "counter", "history", "history_begin", "state", "usual_acquire", "delay", "acquire", "delay_acquire"),
-	Propose: load("35b323a746e497a8b3c85efecf62cd0fb8b97654", "counter", "history", "history_begin", "state", "delay", "propose", "delay_acquire"),
-	Release: load("96973dbbb50946a1cdb38281edf897cd36e208ed", "counter", "history", "history_end", "state", "usual_release", "delay", "release", "delay_release"),
-	Read:    load("c105e4e4ee4b92235c9021021a5f98b0423d453f", "counter", "state", "delay", "read", "delay_read"),
+	Acquire: load("f194d3d96fd9c8d8cd44a8835fcc1cdae3d6a686", "counter", "history", "history_begin", "state", "usual_acquire", "delay", "acquire", "delay_acquire"),
+	Propose: load("1621a7840dc574a3d910978bd5e36a383d3405f7", "counter", "history", "history_begin", "state", "delay", "propose", "delay_acquire"),
+	Release: load("c247817f844813651f69a289534f476e36394f28", "counter", "history", "history_end", "state", "usual_release", "delay", "release", "delay_release"),
+	Read:    load("333618958e7244a2e9d71fcd1efcb40bfee88d21", "counter", "state", "delay", "read", "delay_read"),
 }
 
 //go:embed scripts

@@ -3,6 +3,7 @@ package wire
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -35,9 +36,7 @@ func (c call) args(by caller) []Arg {
 	if c.plain == Acquire {
 		args, entry.End, entry.Reason = []Arg{c.token, Milliseconds(by.ttl), "metadata", by.floor, Milliseconds(TimerKeep + by.ttl)}, 0, ""
 	}
-	evidence := Evidence{Note: entry.String(), TTL: by.ttl, Seen: by.seen, ConfirmedRun: AnyRun}.Args()
-	evidence[3] = strings.Repeat("c", TokenLength) // the nonce
-	return append(args, evidence...)
+	return append(args, Evidence{Note: entry.String(), TTL: by.ttl, Seen: by.seen, ConfirmedRun: AnyRun}.Args()...)
 }
 
 // edited has the digests of the scripts in Delayed, with other shortcuts.
@@ -81,14 +80,18 @@ func (e edited) outcome(t *testing.T, client *redis.Client, by caller, before []
 	if ms, ok := r.Result.(int64); ok && ms > 1 {
 		r.Result = TTL(ms).Round(time.Hour)
 	}
-	r.Delay = r.Delay.Round(time.Hour)
+	if r.Delay = r.Delay.Round(time.Hour); r.Nonce != holder {
+		r.Nonce = ""
+	}
 	refusal, _, _ := strings.Cut(fmt.Sprint(reply.Err()), " ") // the rest may name the script
 	outcome := fmt.Sprintf("%+v, %s, %v, %q", r, refusal, values.Val(), history.Val())
 	for _, ttl := range ttls {
 		outcome += fmt.Sprint(", ", ttl.Val().Round(time.Hour))
 	}
-	return outcome
+	return randomNonce.ReplaceAllString(outcome, "$1")
 }
+
+var randomNonce = regexp.MustCompile(`[0-9a-f]{40}(::delay)`)
 
 // The scripts do the same with and without usual_*.lua. Only a real server has the replication ID that these need.
 func TestShortcutsChangeNothing(t *testing.T) {

@@ -1,6 +1,7 @@
 -- The lock delay: a lease that has vanished is not free. docs/guarantees.md has the rules, and state.lua the keys.
 -- A plain script follows this file as the body of plain(), and then one of delay_*.lua, which calls it.
 local KEEP = 2592000000
+local nonce, known, expect, confirmed, seen_run = string.match(ARGV[n], '^(%x+):(%d+):(%a*):([%x*]*):(%x*)$')
 local last_ttl, last_run, successor, reserved = ttl, run
 local function store(new_state)
   state = new_state
@@ -24,6 +25,7 @@ local function delay()
 end
 
 if not usual then
+  run = run and string.match(run, '^%x+') -- another server may have a shorter ID
   count = fenced and counter() or '0'
   if type(count) == 'table' then return count end
   local last_count

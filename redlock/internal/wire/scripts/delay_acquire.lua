@@ -20,7 +20,7 @@ if KEYS[5] then
 end
 if KEYS[3] then
   timer, last_ttl = ARGV[1], ARGV[2]
-  redis.call('SET', KEYS[4], timer, 'PX', ARGV[n - 8])
+  redis.call('SET', KEYS[4], timer, 'PX', ARGV[n - 4])
   store('open')
 end
 return report(result, 0, '')

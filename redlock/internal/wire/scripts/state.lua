@@ -4,18 +4,17 @@
 --   KEYS[4] the timer: the token of the term, or 'nonce::why' of a delay; either ends when only KEEP is left of its TTL
 --           or 'for:successor' while the lease is reserved, after a release whose record ended in ':for:successor'
 --   KEYS[5] the history, if it is kept: see history.lua
--- Without KEYS[3] and KEYS[4] a delay takes the place of the lease. The last eight arguments are those of wire.Evidence.
+-- Without KEYS[3] and KEYS[4] a delay takes the place of the lease. The last four arguments are those of wire.Evidence.
 local n = #ARGV
-local ttl, nonce, seen, known, expect, confirmed = ARGV[n - 5], ARGV[n - 4], ARGV[n - 3], ARGV[n - 2], ARGV[n - 1], ARGV[n]
-local note, seen_run, fenced = ARGV[n - 7], ARGV[n - 6], KEYS[2] ~= KEYS[1]
+local note, ttl, seen, fenced = ARGV[n - 3], ARGV[n - 2], ARGV[n - 1], KEYS[2] ~= KEYS[1]
 
 local count = fenced and redis.pcall('GET', KEYS[2]) or '0'
 local record, timer, run, info, refusal
 if KEYS[3] then
   record, timer, info = redis.pcall('GET', KEYS[3]), redis.call('GET', KEYS[4]), redis.pcall('INFO', 'replication')
   if type(info) == 'string' then
-    local at = string.find(info, 'master_replid:', 1, true) -- a pattern would be tried at every byte
-    run = at and string.match(info, '^%x+', at + 14)
+    local at = string.find(info, 'master_replid:', 1, true) -- a handover waits for no pattern
+    run = at and string.sub(info, at + 14, at + 53)
   else
     info, refusal = nil, info and info.err
   end

@@ -9,7 +9,7 @@ if usual and fenced then
     count = redis.call('GET', KEYS[2])
     if redis.call('SET', KEYS[1], ARGV[1] .. ':' .. count .. ':' .. ARGV[3], 'NX', 'PX', ARGV[2]) then
       if KEYS[5] then begin_entry(note, count) end
-      redis.call('SET', KEYS[4], ARGV[1], 'PX', ARGV[n - 8])
+      redis.call('SET', KEYS[4], ARGV[1], 'PX', ARGV[n - 4])
       record = 'open:' .. count .. ':' .. ARGV[2] .. ':' .. run
       redis.call('SET', KEYS[3], record)
       return record -- it has the whole report, and a string is sent faster than a list
