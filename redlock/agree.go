@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
-	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // byAgreement reports whether a majority agrees on the fencing token. Otherwise it comes from one counter.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
-	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // WithLockDelay keeps a lease that has vanished from being free, as the lock-delay of Chubby and Consul does. If it was deleted or

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
-	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // uptimeUnit is the precision of a server's uptime: a server that reports 3 seconds may have been up for just over 2.

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
-	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // heal puts a lease that a majority has just confirmed back on nodes that do not have it, such as one that restarted

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
-	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // lease records what was sent to the nodes under one token, and so what may still arrive there. It is safe for

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
-	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // Unlock releases the lease on every node. It deletes the key only where the token is its own, so it never touches the

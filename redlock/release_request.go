@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
-	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 const opRequestRelease = "request release"

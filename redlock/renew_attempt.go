@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
-	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // renewAttempt sends the command of a renewal to all nodes. Its fields are guarded by Lock.mu.

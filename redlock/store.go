@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
-	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // Store writes a value at key if Redis still has the lease, for later holders to Load. The value outlives the lease: for ttl, or

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/schedule"
-	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // term is the time of one lease of a Lock, from its acquisition to its loss or release. Its fields are guarded by

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/schedule"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
-	"github.com/ndyakov/go-redlock/redlock/internal/wire"
 )
 
 // undo releases l on every node where it may have the key. The value of an answer is true if the key was there, and the

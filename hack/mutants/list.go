@@ -98,13 +98,13 @@ var mutants = []mutant{
 	{"a usual record hides a lower counter", "redlock.TestRollbackOnTheSameServerDelaysAWitness", scripts + "state.lua", []string{
 		"and (count == seen or less(seen, count))",
 		""}},
-	{"the shortcut ignores the timer", "redlock/internal/wire.TestShortcutsChangeNothing", scripts + "usual_acquire.lua", []string{
+	{"the shortcut ignores the timer", "internal/wire.TestShortcutsChangeNothing", scripts + "usual_acquire.lua", []string{
 		"not held and not timer and",
 		"not held and"}},
-	{"the shortcut ignores the floor", "redlock/internal/wire.TestShortcutsChangeNothing", scripts + "usual_acquire.lua", []string{
+	{"the shortcut ignores the floor", "internal/wire.TestShortcutsChangeNothing", scripts + "usual_acquire.lua", []string{
 		"and not less(count, ARGV[4])",
 		""}},
-	{"the shortcut releases any lease", "redlock/internal/wire.TestShortcutsChangeNothing", scripts + "usual_release.lua", []string{
+	{"the shortcut releases any lease", "internal/wire.TestShortcutsChangeNothing", scripts + "usual_release.lua", []string{
 		"and string.sub(held, 1, 40) == timer",
 		""}},
 	{"another server is no evidence", "redlock.TestRestartFromAnOlderSnapshotDelaysANewcomer", scripts + "delay.lua", []string{

@@ -72,8 +72,8 @@ func (m mutant) overlay(dir string) (string, error) {
 }
 
 const (
-	scripts = "redlock/internal/wire/scripts/"
-	digests = "redlock/internal/wire/script.go"
+	scripts = "internal/wire/scripts/"
+	digests = "internal/wire/script.go"
 )
 
 var loaded = regexp.MustCompile(`load\("([0-9a-f]{40})", "(.*)"\)`)

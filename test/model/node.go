@@ -11,7 +11,7 @@ type node struct {
 	links [numClients]link
 }
 
-// The methods do what SET NX and the scripts in redlock/internal/wire/scripts do. TestNodesDoWhatTheScriptsDo compares them.
+// The methods do what SET NX and the scripts in internal/wire/scripts do. TestNodesDoWhatTheScriptsDo compares them.
 
 // propose is propose.lua. It returns what the fencing token must exceed: floor if its successor is stored.
 func (n *node) propose(id, floor uint8) (granted bool, last uint8) {

@@ -93,7 +93,7 @@ func runRelease(n *node, _ uint8, f fault) any   { return int64(bit(n.release(1,
 func read(t *testing.T, names string) (text string) {
 	t.Helper()
 	for _, name := range strings.Fields(names) {
-		part, err := os.ReadFile("../../redlock/internal/wire/scripts/" + name + ".lua")
+		part, err := os.ReadFile("../../internal/wire/scripts/" + name + ".lua")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -3,7 +3,7 @@ package notify
 import (
 	"github.com/redis/go-redis/v9"
 
-	"github.com/ndyakov/go-redlock/redlock/internal/wire"
+	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
 // subscription is the state of one channel on the connection.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/ndyakov/go-redlock/redlock/internal/wire"
+	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
 var (

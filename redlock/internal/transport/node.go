@@ -12,7 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
-	"github.com/ndyakov/go-redlock/redlock/internal/wire"
+	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
 // Client is what every client must have. Other methods are used where they exist.

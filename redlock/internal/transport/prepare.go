@@ -6,7 +6,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/ndyakov/go-redlock/redlock/internal/wire"
+	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
 // SetNX makes c a plain acquisition: SET key value NX PX ttl. The reply is "OK", or nil if the key exists.

@@ -14,7 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
-	"github.com/ndyakov/go-redlock/redlock/internal/wire"
+	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
