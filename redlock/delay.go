@@ -9,6 +9,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/boottime"
 	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/witness"
 )
 
 // WithLockDelay keeps a lease that has vanished from being free, as the lock-delay of Chubby and Consul does. If it was deleted or
@@ -65,13 +66,13 @@ func (a *acquisition) addDelay(q *QuorumError) {
 }
 
 // prepareRenewal makes c the renewal of l. With a lock delay it moves the timer along.
-func (l *lease) prepareRenewal(c *transport.Command, ttl time.Duration, ms wire.Arg) {
+func (l *lease) prepareRenewal(c *transport.Command, ms wire.Arg) {
 	c.Replicated = true
-	if !l.witness.mayRecord(c.Node) {
+	if !l.witness.hasTimer(c.Node) {
 		c.CallScript(wire.Renew, []wire.Arg{l.keyArg}, l.tokenArg, ms)
 		return
 	}
-	c.CallScript(wire.Renew, []wire.Arg{l.keyArg, l.witness.keys[3]}, l.tokenArg, ms, wire.Milliseconds(wire.TimerKeep+ttl))
+	c.CallScript(wire.Renew, []wire.Arg{l.keyArg, l.witness.keys[wire.TimerKey]}, l.tokenArg, ms)
 	c.Again = renewWithoutTimer
 }
 
@@ -81,11 +82,11 @@ func renewWithoutTimer(c *transport.Command, _ wire.Reply, err error) bool {
 		return false
 	}
 	l := c.Handler.(*renewAttempt).t.lease
-	if !transport.IsSlotMoving(err) && !l.witness.noteForbidden(c.Node, err) {
+	if !transport.IsSlotMoving(err) && !l.witness.noteForbidden(c.Node, witness.WithRecord, err) {
 		return false
 	}
 	c.Again = nil
-	c.CallScript(wire.Renew, []wire.Arg{l.keyArg}, c.ScriptArgs()[:2]...)
+	c.CallScript(wire.Renew, []wire.Arg{l.keyArg}, c.ScriptArgs()...)
 	return true
 }
 

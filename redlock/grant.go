@@ -73,13 +73,13 @@ func (a *acquisition) prepare(c *transport.Command) {
 	if l.opts.counterKey != "" {
 		keys = append(keys, l.opts.counterKey)
 	}
-	args := []any{ls.tokenArg, ttl, l.opts.metadata, strconv.FormatUint(a.floor, 10)}
+	proposal := ""
 	if l.byAgreement() {
-		script, args = wire.Propose, append(args, strconv.FormatUint(a.floor+1, 10))
+		script, proposal = wire.Propose, strconv.FormatUint(a.floor+1, 10)
 	}
+	args := []wire.Arg{ls.tokenArg, ttl, l.opts.metadata, strconv.FormatUint(a.floor, 10), proposal}
 	if w := l.opts.witness; w != nil {
-		timer := wire.Milliseconds(wire.TimerKeep+l.opts.expiry) - 1 // it must not outlast the lease, which is set earlier
-		w.prepare(c, script, l.opts.expiry, ls.entry.String(), append(args, timer)...)
+		w.prepare(c, script, l.opts.expiry, ls.entry.String(), args...)
 		return
 	}
 	c.CallScript(script, keys, args...)
@@ -87,7 +87,7 @@ func (a *acquisition) prepare(c *transport.Command) {
 
 // OnReply takes the answer of one node, which may come late.
 func (a *acquisition) OnReply(c *transport.Command, v any, err error) {
-	report := reportOf(v)
+	report, _ := wire.ParseReport(v)
 	g, err := parseGrant(c, report.Result, err, a.m.cfg.RetryDelay)
 	g.delayed = report.Why
 	p := a.m.peers[c.Node]

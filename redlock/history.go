@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/go-logr/logr"
-
 	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
@@ -95,9 +93,9 @@ func (m *Manager) History(ctx context.Context, key, counterKey string) ([]Term, 
 	if err := m.checkReady(ctx); err != nil {
 		return nil, failed("read", key, err)
 	}
-	keys, now := m.NewWitness(key, counterKey, logr.Logger{}).keys, time.Now()
+	keys, now := wire.ScriptKeys(key, counterKey), time.Now()
 	ph := m.broadcast(ctx, func(_ *peer, c *transport.Command) {
-		c.CallScript(wire.History, keys, "", now.UnixMilli(), wire.Milliseconds(wire.TimerKeep))
+		c.CallScript(wire.History, keys, now.UnixMilli())
 		c.Retryable = true
 	})
 	var lists [][]wire.Entry

@@ -56,7 +56,7 @@ func (m *Manager) read(ctx context.Context, key string, prepare func(*peer, *tra
 	s := &readingTally{votes: newVotes(len(m.peers)), readings: make(map[string][]reading)}
 	ph := m.broadcast(ctx, prepare)
 	err := ph.collect(ctx, m.cfg.OperationTimeout, func(a answer) bool {
-		report := reportOf(a.value)
+		report, _ := wire.ParseReport(a.value)
 		if a.value = report.Result; report.Unconfirmed { // the caller must come again soon, to begin the delay
 			a.err = ph.commands[a.node].Unconfirmed()
 		}

@@ -111,7 +111,7 @@ func (l *Lock) Supersede(ctx context.Context, token uint64) error {
 		return failed(op, l.key, s.cause())
 	}
 	err := l.m.ask(ctx, op, l.key, ErrLockLost, func(_ *peer, c *transport.Command) {
-		c.CallScript(wire.Raise, []wire.Arg{l.keyArg, l.opts.counterKey}, t.lease.tokenArg, token)
+		c.CallScript(wire.Supersede, []wire.Arg{l.keyArg, l.opts.counterKey}, t.lease.tokenArg, token)
 	})
 	if err == nil {
 		t.noteReleaseRequest()

@@ -134,7 +134,7 @@ func TestLostReplyOfTheReleaseHidesNoLoss(t *testing.T) {
 		successor := s.manager(t, redlock.Config{}).NewLock(l.Key())
 		must(t, successor.TryLock(t.Context()))
 		for _, p := range s.proxies {
-			p.CutOnReply("string.sub(held")
+			p.CutOnReply("return release(")
 		}
 		wantIs(t, l.Unlock(t.Context()), redlock.ErrInconclusive)
 		s.wantCuts(t)

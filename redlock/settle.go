@@ -7,6 +7,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
+	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
@@ -157,7 +158,8 @@ func (s *settler) release(l *lease, answers chan<- bool) {
 	c := &transport.Command{Ctx: s.node.Closing, Node: i, SendBefore: time.Now().Add(s.node.Timeout)}
 	l.prepareRelease(c)
 	c.Handler = transport.HandlerFunc(func(_ *transport.Command, v any, err error) {
-		answered, deleted := err == nil || transport.IsReply(err), reportOf(v).Result == int64(1)
+		report, _ := wire.ParseReport(v)
+		answered, deleted := err == nil || transport.IsReply(err), report.Result == int64(1)
 		if answered {
 			s.update(l, l.releaseAnswered(i, create, deleted && (create != createPending || s.node.NeverRepeats()), err))
 		}

@@ -67,9 +67,9 @@ func TestRepeatedAgreementIsTheSame(t *testing.T) {
 	counter := redistest.Key(t)
 	l := manager(t, nodes, redlock.Config{Attempts: 1, OperationTimeout: 5 * time.Second}).NewLock(redistest.Key(t), redlock.WithQuorumFencing(counter))
 	for i := range 6 {
-		inScript, want := "ARGV[5]", l.FencingToken()+1 // of the first round
+		inScript, want := "return propose(", l.FencingToken()+1 // of the first round
 		if i%2 == 1 {
-			inScript, want = "KEEPTTL", want+10 // of the second round, because the nodes know a higher token
+			inScript, want = "This is the second round", want+10 // of the second round, because the nodes know a higher token
 			for _, srv := range s.servers {
 				must(t, srv.Client().Set(t.Context(), counter, want-1, 0).Err())
 			}

@@ -111,7 +111,7 @@ func (u *undoPhase) OnReply(c *transport.Command, v any, err error) {
 	i, p := c.Node, u.m.peers[c.Node]
 	u.mu.Lock()
 	r := &u.nodes[i]
-	report := reportOf(v)
+	report, _ := wire.ParseReport(v)
 	deleted := report.Result == int64(1)
 	if c == &u.commands[i] && !c.Repeated() { // before a repeated one the next term may have begun
 		r.nonce = report.Nonce

@@ -1,7 +1,6 @@
 package redlock
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
+	"github.com/ndyakov/go-redlock/redlock/internal/witness"
 )
 
 // Witness remembers what one contender has seen of a lease, from one Lock to the next: see WithLockDelay. It notices when Redis
@@ -20,28 +20,10 @@ type Witness struct {
 	m               *Manager
 	log             logr.Logger
 	key, counterKey string
-	keys            []wire.Arg // of state.lua
-
-	mu       sync.Mutex
-	known    uint64        // the highest fencing token
-	heard    uint64        // see NoteLease
-	lastTTL  time.Duration // of the last term
-	nodes    []witnessed
-	hasAsked bool // for the rights that are missing
+	keys            []wire.Arg // of wire.ScriptKeys
+	memory          *witness.Memory
+	askForRights    sync.Once
 }
-
-// witnessed is what a Witness has seen on one node.
-type witnessed struct {
-	counter            uint64
-	run                string // of the server that had this counter last
-	expect             wire.Expectation
-	confirmedRun       string
-	forbiddenAt        time.Time // when the user was last refused the record
-	historyForbiddenAt time.Time
-}
-
-// rightsInterval is how long a Witness does without the record after it was refused. Each refusal is an entry in the ACL log.
-const rightsInterval = 10 * time.Minute
 
 // NewWitness returns a Witness of the lease at key. counterKey is that of its fencing tokens, or "". log learns of a counter that
 // had to be raised, and of missing rights; its zero value stands for Config.Logger. NewWitness does no I/O.
@@ -49,10 +31,9 @@ func (m *Manager) NewWitness(key, counterKey string, log logr.Logger) *Witness {
 	if log.IsZero() {
 		log = m.cfg.Logger
 	}
-	recordKey, timerKey, historyKey := wire.DelayKeys(key)
 	return &Witness{
-		m: m, log: log, key: key, counterKey: counterKey, nodes: make([]witnessed, len(m.peers)),
-		keys: []wire.Arg{key, cmp.Or(counterKey, key), recordKey, timerKey, historyKey},
+		m: m, log: log, key: key, counterKey: counterKey, keys: wire.ScriptKeys(key, counterKey),
+		memory: witness.New(witness.Config{Nodes: len(m.peers), Volatile: m.cfg.Volatile, NeedsReplicas: m.cfg.ReplicaAcks > 0}),
 	}
 }
 
@@ -75,14 +56,7 @@ func (w *Witness) Holder(ctx context.Context, ttl time.Duration) (h Holder, held
 
 // NoteLease tells w of a lease that it has not seen itself, and whose fencing token is atMost or lower. If Redis has no record of
 // it, the lock delay begins, and later tokens exceed atMost. Otherwise nothing changes.
-func (w *Witness) NoteLease(atMost uint64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.heard = max(w.heard, atMost)
-	for i := range w.nodes {
-		w.nodes[i].expect = wire.ExpectSeen
-	}
-}
+func (w *Witness) NoteLease(atMost uint64) { w.memory.NoteLease(atMost) }
 
 // maxAdmitted is how many reads and acquisitions with a lock delay a Manager has in flight. Their scripts are long: thousands at
 // once would time out at the server, and their releases and repetitions would keep it busy.
@@ -114,113 +88,58 @@ func (w *Witness) noteToken(token uint64) uint64 {
 	if w == nil {
 		return token
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.known = max(w.known, token)
-	return w.known
+	return w.memory.NoteToken(token)
 }
 
-// prepare makes c a call of the script with the lock delay. Read its reply with reportOf.
-func (w *Witness) prepare(c *transport.Command, script *wire.Script, ttl time.Duration, note string, args ...wire.Arg) {
-	keys, e := w.keys, w.evidence(c.Node, ttl)
-	recorded := w.mayRecord(c.Node)
-	if e.Note = note; !recorded {
-		keys = keys[:2]
-	} else if note == "" || !w.mayKeepHistory(c.Node) {
-		keys = keys[:4]
+// prepare makes c a call of the script with the lock delay, whose reply is a wire.Report. entry is that of the history, or "".
+func (w *Witness) prepare(c *transport.Command, script *wire.Script, ttl time.Duration, entry string, args ...wire.Arg) {
+	keys := w.memory.Allowed(c.Node, time.Now())
+	if entry == "" || w.m.cfg.NoHistory {
+		keys = min(keys, witness.WithRecord)
 	}
-	c.CallScript(wire.Delayed[script], keys, slices.Concat(args, e.Args())...)
+	e := w.memory.Evidence(c.Node, ttl)
+	e.Entry = entry
+	c.CallScript(wire.Delayed[script], w.keys[:keys], slices.Concat(args, e.Args())...)
 	c.Again = func(c *transport.Command, v wire.Reply, err error) bool {
 		r, ok := wire.ParseReport(v)
 		if ok {
-			w.noteReport(c.Node, r, recorded)
+			w.noteReport(c.Node, r, keys)
 		}
 		switch {
-		case r.Unconfirmed && r.Run != "" && c.Replicated && c.Unconfirmed() == nil:
-			w.update(c.Node, func(n *witnessed) { n.confirmedRun = r.Run })
-		case len(keys) == 5 && transport.IsNoPermission(err):
-			w.update(c.Node, func(n *witnessed) { n.historyForbiddenAt = time.Now() })
-		case recorded && w.noteForbidden(c.Node, err):
+		case r.Unconfirmed && r.ReplID != "" && c.Replicated && c.Unconfirmed() == nil:
+			w.memory.NoteConfirmed(c.Node, r.ReplID)
+		case w.noteForbidden(c.Node, keys, err):
 		case (script == wire.Read || script == wire.Release) && transport.IsReply(err) && transport.NotExecuted(err):
 			c.Again = nil // a full server, or a slot that moves, still allows the plain script
-			c.CallScript(script, keys[:1], args...)
+			c.CallScript(script, w.keys[:1], args...)
 			return true
 		default:
 			return false
 		}
-		w.prepare(c, script, ttl, note, args...)
+		w.prepare(c, script, ttl, entry, args...)
 		return true
 	}
 }
 
-// reportOf reads the reply of a script with or without the lock delay.
-func reportOf(v wire.Reply) wire.Report {
-	if r, ok := wire.ParseReport(v); ok {
-		return r
-	}
-	return wire.Report{Result: v}
-}
-
-func (w *Witness) evidence(node int, ttl time.Duration) wire.Evidence {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	n := &w.nodes[node]
-	e := wire.Evidence{
-		TTL: max(ttl, w.lastTTL), Seen: n.counter, SeenRun: n.run, Known: max(w.known, w.heard), Expect: n.expect, ConfirmedRun: n.confirmedRun,
-	}
-	if w.m.cfg.Volatile {
-		e.Expect = wire.ExpectAlways
-	}
-	if w.m.cfg.ReplicaAcks == 0 {
-		e.ConfirmedRun = wire.AnyRun
-	}
-	return e
-}
-
-func (w *Witness) noteReport(node int, r wire.Report, recorded bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	n := &w.nodes[node]
-	if r.Counter >= n.counter {
-		n.counter, n.run = r.Counter, r.Run
-	}
-	if r.TTL > 0 {
-		n.expect, w.lastTTL = wire.ExpectSeen, r.TTL
-	}
-	if r.Raised {
+func (w *Witness) noteReport(node int, r wire.Report, keys witness.Keys) {
+	w.memory.NoteReport(node, r)
+	if r.Restored {
 		w.m.logAside(w.log, "Raised a counter that Redis had lost", "key", w.counterKey, "node", node, "to", r.Counter)
 	}
-	if !w.hasAsked && (!recorded || transport.ForbidsCommand(r.InfoRefusal)) {
-		w.hasAsked = true
-		w.m.logAside(w.log, "The Redis user lacks rights: not every lease that Redis loses is noticed", "node", node,
-			"allow", fmt.Sprintf("~%s ~%s +info", w.keys[2], w.keys[3]))
+	if keys == witness.WithoutRecord || transport.ForbidsCommand(r.InfoRefusal) {
+		w.askForRights.Do(func() {
+			w.m.logAside(w.log, "The Redis user lacks rights: not every lease that Redis loses is noticed", "node", node,
+				"allow", fmt.Sprintf("~%s ~%s +info", w.keys[wire.RecordKey], w.keys[wire.TimerKey]))
+		})
 	}
 }
 
-// mayRecord reports whether scripts may use the record and the timer on a node. w may be nil.
-func (w *Witness) mayRecord(node int) (may bool) {
-	if w != nil {
-		w.update(node, func(n *witnessed) { may = n.forbiddenAt.IsZero() || time.Since(n.forbiddenAt) > rightsInterval })
-	}
-	return may
+// noteForbidden reports whether err may mean that the user has no right to one of the keys, and fewer keys may work.
+func (w *Witness) noteForbidden(node int, keys witness.Keys, err error) bool {
+	return transport.IsNoPermission(err) && w.memory.NoteForbidden(node, keys, time.Now())
 }
 
-func (w *Witness) mayKeepHistory(node int) (may bool) {
-	w.update(node, func(n *witnessed) { may = time.Since(n.historyForbiddenAt) > rightsInterval })
-	return may && !w.m.cfg.NoHistory
-}
-
-// noteForbidden reports whether err may mean that the user has no right to the record.
-func (w *Witness) noteForbidden(node int, err error) bool {
-	if !transport.IsNoPermission(err) {
-		return false
-	}
-	w.update(node, func(n *witnessed) { n.forbiddenAt = time.Now() })
-	return true
-}
-
-func (w *Witness) update(node int, change func(*witnessed)) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	change(&w.nodes[node])
+// hasTimer reports whether scripts may use the timer on a node. w may be nil.
+func (w *Witness) hasTimer(node int) bool {
+	return w != nil && w.memory.Allowed(node, time.Now()) >= witness.WithRecord
 }

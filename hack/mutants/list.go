@@ -9,29 +9,29 @@ var mutants = []mutant{
 	{"one token for all attempts", "redlock.TestLateCommandsDoNotTouchTheNextHoldersLease", "redlock/lease.go", []string{
 		"token: wire.NewToken()}",
 		"token: \"0123456789012345678901234567890123456789\"[:wire.TokenLength]}"}},
-	{"an acquisition overwrites another client's lease", "test/sim.TestPlans", scripts + "propose.lua", []string{
-		"if held and string.sub(held, 1, 40) ~= ARGV[1] then return redis.call('PTTL', KEYS[1]) end\n",
+	{"an acquisition overwrites another client's lease", "test/sim.TestPlans", scripts + "lib/grant.lua", []string{
+		"  if held and not has_token(held, token) then return redis.call('PTTL', KEYS[1]) end\n",
 		"",
-		"if type(last) == 'table' or held then",
-		"if type(last) == 'table' then"}},
-	{"a fenced acquisition overwrites another client's lease", "redlock.TestEveryKindOfNode", scripts + "acquire.lua", []string{
-		"if string.sub(held, 1, 40) ~= ARGV[1] then return redis.call('PTTL', KEYS[1]) end\n",
-		""}},
+		"if err or held then",
+		"if err then"}},
+	{"a fenced acquisition overwrites another client's lease", "redlock.TestEveryKindOfNode", scripts + "lib/grant.lua", []string{
+		"  if has_token(held, token) then\n",
+		"  if held then\n"}},
 	{"an answer goes to another command of the pipeline", "redlock.TestAnswersOfABatchGoToTheirCommands", "redlock/internal/transport/execute.go", []string{
 		"	_, err := pipe.Exec(ctx)\n",
 		"	_, err := pipe.Exec(ctx)\n	for i := range commands[1:] {\n		commands[i].cmd, commands[i+1].cmd = commands[i+1].cmd, commands[i].cmd\n	}\n"}},
-	{"release by plain DEL", "redlock.TestLateCommandsDoNotTouchTheNextHoldersLease", scripts + "release.lua", []string{
-		"if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end",
-		"if not held then return 0 end"}},
+	{"release by plain DEL", "redlock.TestLateCommandsDoNotTouchTheNextHoldersLease", scripts + "lib/lease.lua", []string{
+		"= own_lease(token)",
+		"= read_lease(), 0"}},
 	{"renewal without comparing the token", "redlock.TestLateCommandsDoNotTouchTheNextHoldersLease", scripts + "renew.lua", []string{
-		"if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end",
-		"if not held then return 0 end"}},
+		"own_lease(token)",
+		"read_lease(), 0"}},
 	{"renewal recreates what is gone", "redlock.TestHealingRestoresTheQuorumToken", scripts + "renew.lua", []string{
-		"if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end",
-		"if not held then redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2]) return 1 end"}},
+		"if not held then return refusal end",
+		"if not held then redis.call('SET', KEYS[1], token, 'PX', ttl) return 1 end"}},
 	{"metadata is replaced in another client's lease", "redlock.TestSetMetadataDoesNotTouchAnotherHoldersLease", scripts + "metadata.lua", []string{
-		"if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end",
-		"if not held then return 0 end"}},
+		"own_lease(token)",
+		"read_lease(), 0"}},
 
 	// Exclusion: a holder stops before its keys can expire.
 	{"validity without drift", "redlock.TestValidityCountsFromTheFirstCommand", "redlock/internal/quorum/quorum.go", []string{
@@ -81,37 +81,55 @@ var mutants = []mutant{
 
 	// Exclusion: the lock delay.
 	{"a renewal leaves the timer behind", "redlock.TestLeaseThatVanishedIsNotFree", scripts + "renew.lua", []string{
-		"if ARGV[3] and",
-		"if false and"}},
-	{"a missing timer is no evidence", "redlock.TestLeaseThatVanishedIsNotFree", scripts + "delay.lua", []string{
-		"state == 'open' and not timer",
+		"if KEYS[2] then move_timer() end\n",
+		""}},
+	{"a missing timer is no evidence", "redlock.TestLeaseThatVanishedIsNotFree", scripts + "lib/delay.lua", []string{
+		"record.state == 'open' and not node.timer",
 		"false"}},
-	{"a missing record is no evidence", "redlock.TestLeaseThatVanishedIsNotFree", scripts + "delay.lua", []string{
-		"or expect ~= '' or",
+	{"a missing record is no evidence", "redlock.TestLeaseThatVanishedIsNotFree", scripts + "lib/delay.lua", []string{
+		"or caller.expect ~= '' or",
 		"or"}},
-	{"a lower counter is no evidence", "redlock.TestUserWithoutTheRecordHasALockDelayFromWhatItSaw", scripts + "delay.lua", []string{
-		"if behind then",
-		"if false then"}},
-	{"a delay covers a later rollback", "redlock.TestHigherCounterBeginsADelayAgainOnlyIfThisServerHadIt", scripts + "delay.lua", []string{
-		"and seen_run ~= run",
+	{"a lower counter is no evidence", "redlock.TestUserWithoutTheRecordHasALockDelayFromWhatItSaw", scripts + "lib/delay.lua", []string{
+		"if less(node.counter, caller.seen) and",
+		"if false and"}},
+	{"a delay covers a later rollback", "redlock.TestHigherCounterBeginsADelayAgainOnlyIfThisServerHadIt", scripts + "lib/delay.lua", []string{
+		" and caller.seen_replid ~= node.replid",
 		""}},
-	{"a usual record hides a lower counter", "redlock.TestRollbackOnTheSameServerDelaysAWitness", scripts + "state.lua", []string{
-		"and (count == seen or less(seen, count))",
-		""}},
-	{"the shortcut ignores the timer", "internal/wire.TestShortcutsChangeNothing", scripts + "usual_acquire.lua", []string{
-		"not held and not timer and",
-		"not held and"}},
-	{"the shortcut ignores the floor", "internal/wire.TestShortcutsChangeNothing", scripts + "usual_acquire.lua", []string{
-		"and not less(count, ARGV[4])",
-		""}},
-	{"the shortcut releases any lease", "internal/wire.TestShortcutsChangeNothing", scripts + "usual_release.lua", []string{
-		"and string.sub(held, 1, 40) == timer",
-		""}},
-	{"another server is no evidence", "redlock.TestRestartFromAnOlderSnapshotDelaysANewcomer", scripts + "delay.lua", []string{
-		"and last_run ~= run then",
+	{"another server is no evidence", "redlock.TestRestartFromAnOlderSnapshotDelaysANewcomer", scripts + "lib/delay.lua", []string{
+		"and record.replid ~= node.replid then",
 		"and false then"}},
-	{"a lost counter is not raised", "redlock.TestRestartFromAnOlderSnapshotDelaysANewcomer", scripts + "delay.lua", []string{
-		"if fenced and less(count, to) then",
+	{"a lost counter is not raised", "redlock.TestRestartFromAnOlderSnapshotDelaysANewcomer", scripts + "lib/delay.lua", []string{
+		"    raise_counter(node, caller.known)\n",
+		""}},
+	{"a counter does not catch up with the record", "redlock.TestTwoCountersOfOneLeaseTakeTurnsInSilence", scripts + "lib/delay.lua", []string{
+		"  raise_counter(node, node.record.counter or '0')\n",
+		""}},
+	{"catching up counts as a loss", "internal/wire.TestRulesOfTheLockDelay", scripts + "lib/delay.lua", []string{
+		"if loss or went_back or",
+		"if node.raised or loss or went_back or"}},
+	{"a running timer refuses nothing", "internal/wire.TestRulesOfTheLockDelay", scripts + "delayed_acquire.lua", []string{
+		"if left > 0 then",
+		"if false then"}},
+	{"a term starts no timer", "internal/wire.TestRulesOfTheLockDelay", scripts + "lib/delay.lua", []string{
+		"  redis.call('SET', KEYS[4], token, 'PX', KEEP + ttl - 1)\n",
+		""}},
+	{"any token stops the timer", "internal/wire.TestRulesOfTheLockDelay", scripts + "lib/delay.lua", []string{
+		"if not has_token(node.timer, token) then",
+		"if not node.timer then"}},
+	{"a delay is shorter than the last term", "internal/wire.TestRulesOfTheLockDelay", scripts + "lib/delay.lua", []string{
+		"if less(node.record.ttl or '', caller.ttl) then",
+		"if true then"}},
+	{"a renewal replaces a delay", "internal/wire.TestRulesOfTheLockDelay", scripts + "renew.lua", []string{
+		"if reserved_for(redis.pcall('GET', KEYS[2])) then",
+		"if true then"}},
+	{"a renewal extends a reservation", "internal/wire.TestRulesOfTheLockDelay", scripts + "renew.lua", []string{
+		"if reserved_for(redis.pcall('GET', KEYS[2])) then",
+		"if false then"}},
+	{"an extended reservation stays", "redlock.TestReservationThatAnOlderReleaseHasExtendedIsDropped", scripts + "lib/delay.lua", []string{
+		"  drop_stale_reservation(node, caller)\n  local",
+		"  local"}},
+	{"a reservation admits anybody", "internal/wire.TestRulesOfTheLockDelay", scripts + "delayed_acquire.lua", []string{
+		"if reserved then",
 		"if false then"}},
 	{"the delay ends before the work", "redlock.TestLeaseThatVanishedIsNotFree", "redlock/delay.go", []string{
 		"&& why.Gone()",
@@ -128,9 +146,9 @@ var mutants = []mutant{
 	{"an unconfirmed renewal counts", "redlock.TestNewPrimaryHoldsOffFromItsFirstConfirmedWrite", "redlock/renew_attempt.go", []string{
 		"if yes && c.Unconfirmed() != nil {",
 		"if false {"}},
-	{"a new primary holds off from its first write", "redlock.TestNewPrimaryHoldsOffFromItsFirstConfirmedWrite", scripts + "delay.lua", []string{
-		"and confirmed ~= run then",
-		"and false then"}},
+	{"a new primary holds off from its first write", "redlock.TestNewPrimaryHoldsOffFromItsFirstConfirmedWrite", scripts + "lib/delay.lua", []string{
+		"    wait_for_replicas(node, caller)\n",
+		""}},
 
 	// Exclusion: the work of leaders.
 	{"the lease is released before the work has ended", "election.TestStopKeepsTheLeaseUntilTheWorkHasReturned", "election/check.go", []string{
@@ -153,13 +171,13 @@ var mutants = []mutant{
 		""}},
 
 	// The order of epochs.
-	{"the fence is not counted up", "redlock.TestTokensGrowExactly", scripts + "acquire.lua", []string{
-		"  redis.call('INCR', KEYS[2])\n",
-		"  if last == '0' then redis.call('INCR', KEYS[2]) end\n"}},
-	{"counters are compared as text", "redlock.TestFenceFloorIsExceeded", scripts + "counter.lua", []string{
+	{"the fence is not counted up", "redlock.TestTokensGrowExactly", scripts + "lib/grant.lua", []string{
+		"    redis.call('INCR', KEYS[2])\n",
+		"    if last == '0' then redis.call('INCR', KEYS[2]) end\n"}},
+	{"counters are compared as text", "redlock.TestFenceFloorIsExceeded", scripts + "lib/counter.lua", []string{
 		"  if #a ~= #b then return #a < #b end\n",
 		""}},
-	{"the floor is ignored", "redlock.TestFenceFloorIsExceeded", scripts + "counter.lua", []string{
+	{"the floor is ignored", "redlock.TestFenceFloorIsExceeded", scripts + "lib/counter.lua", []string{
 		"  if less(last, floor) then last = floor end\n",
 		""}},
 	{"a member forgets the terms of others", "shards.TestMemberGoesDownTogetherWithTheDataOfRedis", "shards/session.go", []string{
@@ -169,25 +187,25 @@ var mutants = []mutant{
 		"		v, err = l.agree(ctx, a)\n",
 		"		_, err = l.agree(ctx, a)\n"}},
 	{"the agreed fence is not counted up", "redlock.TestTokenOfTheSecondRoundReplacesTheFirst", scripts + "agree.lua", []string{
-		"redis.call('SET', KEYS[2], ARGV[2])\n",
+		"redis.call('SET', KEYS[2], fence)\n",
 		""}},
 	{"the agreed fence exceeds one node's only", "redlock.TestQuorumTokenExceedsTheMajority", "redlock/grant.go", []string{
 		"		a.t.fence = max(a.t.fence, g.fence)\n",
 		"		a.t.fence = g.fence\n"}},
 	{"an agreed fence is stored although the counter is not behind", "redlock.TestQuorumTokenOfALateNodeStays", scripts + "agree.lua", []string{
-		"if not less(last, ARGV[2]) then return fence == ARGV[2] and 1 or 0 end\n",
+		"if not less(counter, fence) then return stored == fence and 1 or 0 end\n",
 		""}},
 	{"an agreed fence counts as stored although the counter is not behind", "redlock.TestAgreementDoesNotCountANodeThatKnowsAGreaterToken", scripts + "agree.lua", []string{
-		"return fence == ARGV[2] and 1 or 0 end",
+		"return stored == fence and 1 or 0 end",
 		"return 1 end"}},
 	{"an agreed fence is stored for another client's lease", "redlock.TestAgreementDoesNotTouchAnotherHoldersLease", scripts + "agree.lua", []string{
-		"if not held or string.sub(held, 1, 40) ~= ARGV[1] then return 0 end",
-		"if not held then return 0 end"}},
-	{"a proposed fence is stored although the counter is higher", "redlock.TestQuorumTokenOfALateNodeStays", scripts + "propose.lua", []string{
-		"if last == ARGV[4] then",
+		"own_lease(token)",
+		"read_lease(), 0"}},
+	{"a proposed fence is stored although the counter is higher", "redlock.TestQuorumTokenOfALateNodeStays", scripts + "lib/grant.lua", []string{
+		"if last == floor then",
 		"if true then"}},
-	{"a proposed fence is not counted up", "redlock.TestQuorumTokensGrowByOne", scripts + "propose.lua", []string{
-		"  redis.call('SET', KEYS[2], fence)\n",
+	{"a proposed fence is not counted up", "redlock.TestQuorumTokensGrowByOne", scripts + "lib/grant.lua", []string{
+		"    redis.call('SET', KEYS[2], fence)\n",
 		""}},
 	{"a proposed fence counts as agreed although a node knows a higher one", "redlock.TestTokenOfTheSecondRoundReplacesTheFirst", "redlock/agree.go", []string{
 		"	agreed := t.fence == a.floor\n",

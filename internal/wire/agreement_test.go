@@ -21,7 +21,11 @@ func checkAgreement(t *testing.T, server *miniredis.Miniredis, client *redis.Cli
 	t.Helper()
 	step := func(s *Script, want Reply, args ...Arg) {
 		t.Helper()
-		got, err := client.Eval(t.Context(), s.Text, []string{"lease", "counter"}, args...).Result()
+		keys := []string{"lease"}
+		if s == Acquire || s == Agree {
+			keys = append(keys, "counter")
+		}
+		got, err := client.Eval(t.Context(), s.Text, keys, args...).Result()
 		stored, _ := server.Get("lease")
 		if err != nil || got != want || Decode(stored) != v {
 			t.Fatalf("%v: got %v, %v, and %q is stored; want %v and %+v", args, got, err, stored, want, v)

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Entry is a term in the history: see history.lua.
+// Entry is a term in the history: see lib/history.lua.
 type Entry struct {
 	ID         string // the same on all nodes
 	Start, End int64  // in ms since 1970

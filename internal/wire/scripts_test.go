@@ -3,16 +3,21 @@ package wire
 import (
 	"crypto/sha1"
 	"encoding/hex"
+	"io/fs"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 )
 
 var allScripts = map[string]*Script{
 	"acquire": Acquire, "propose": Propose, "agree": Agree, "renew": Renew,
 	"release": Release, "read": Read, "metadata": Metadata, "request": Request, "ttl": ReadTTL, "uptime": Uptime,
-	"announce": Announce, "raise": Raise, "probe": Probe, "history": History, "store": Store,
-	"delayed acquire": Delayed[Acquire], "delayed propose": Delayed[Propose], "delayed release": Delayed[Release], "delayed read": Delayed[Read],
+	"announce": Announce, "supersede": Supersede, "probe": Probe, "history": History, "store": Store,
+	"raise counter": RaiseCounter, "missing rights": MissingRights,
+	"delayed acquire": Delayed[Acquire], "delayed release": Delayed[Release], "delayed read": Delayed[Read],
 }
 
 func TestScriptDigestsMatchTheirTexts(t *testing.T) {
@@ -39,6 +44,18 @@ func TestScriptsNameTheirKeysLiterally(t *testing.T) {
 			case !regexp.MustCompile(`^KEYS\[\d\]$`).MatchString(key):
 				t.Errorf("%s.lua calls %s with %s", name, command, key)
 			}
+		}
+	}
+}
+
+func TestEveryFileCompilesAlone(t *testing.T) {
+	_, client := bubble.Redis(t)
+	operations, _ := fs.Glob(files, "scripts/*.lua")
+	library, _ := fs.Glob(files, "scripts/lib/*.lua")
+	for _, name := range slices.Concat(operations, library) {
+		text, _ := files.ReadFile(name)
+		if err := client().ScriptLoad(t.Context(), string(text)).Err(); err != nil {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }

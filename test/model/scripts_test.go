@@ -2,7 +2,6 @@ package model
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -10,12 +9,16 @@ import (
 
 	"github.com/alicebob/miniredis/v2"
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
 const (
 	leaseKey   = "{k}:lease"
 	counterKey = "{k}:epoch"
 )
+
+var scripts = map[string]*wire.Script{"propose": wire.Propose, "agree": wire.Agree, "renew": wire.Renew, "release": wire.Release}
 
 // TestNodesDoWhatTheScriptsDo executes the same steps with the scripts of package redlock and with the model, from every state of
 // a node. Answers and new states must be the same, also for a model and scripts with the same error.
@@ -25,32 +28,35 @@ func TestNodesDoWhatTheScriptsDo(t *testing.T) {
 	defer func() { _ = c.Close() }()
 	const us, lasts = 1, 1
 	for _, script := range []struct {
-		files    string
+		name     string
 		fault    fault
 		old, new string // of the text, for the fault
 		args     func(token uint8) []any
 		run      func(n *node, token uint8, f fault) any
 	}{
-		{files: "counter propose", args: proposeArgs, run: func(n *node, token uint8, _ fault) any {
+		{name: "propose", args: proposeArgs, run: func(n *node, token uint8, _ fault) any {
 			if granted, last := n.propose(us, token-1); granted {
 				return fmt.Sprint(last)
 			}
 			return refused
 		}},
-		{files: "counter agree", args: agreeArgs, run: runAgree},
-		{files: "counter agree", args: agreeArgs, run: runAgree, fault: agreeWithoutToken,
-			old: "if not held or string.sub(held, 1, 40) ~= ARGV[1] then", new: "if not held then"},
-		{files: "counter agree", args: agreeArgs, run: runAgree, fault: storeOldToken,
-			old: "if not less(last, ARGV[2]) then return fence == ARGV[2] and 1 or 0 end"},
-		{files: "renew", args: renewArgs, run: runRenew},
-		{files: "renew", args: renewArgs, run: runRenew, fault: renewalRecreates,
-			old: "if not held or", new: "if not held then redis.call('SET', KEYS[1], ARGV[1] .. '::') held = ARGV[1] end if"},
-		{files: "release", args: func(uint8) []any { return []any{""} }, run: runRelease},
-		{files: "release", args: func(uint8) []any { return []any{""} }, run: runRelease, fault: releaseWithoutCompare,
-			old: "if not held or string.sub(held, 1, 40) ~= ARGV[1] then", new: "if not held then"},
+		{name: "agree", args: agreeArgs, run: runAgree},
+		{name: "agree", args: agreeArgs, run: runAgree, fault: agreeWithoutToken,
+			old: "if has_token(held, token) then return held end", new: "if held then return held end"},
+		{name: "agree", args: agreeArgs, run: runAgree, fault: storeOldToken,
+			old: "if not less(counter, fence) then return stored == fence and 1 or 0 end"},
+		{name: "renew", args: renewArgs, run: runRenew},
+		{name: "renew", args: renewArgs, run: runRenew, fault: renewalRecreates,
+			old: "local held, refusal = own_lease(token)\nif", new: "redis.call('SET', KEYS[1], token .. '::', 'NX') local held, refusal = own_lease(token) if"},
+		{name: "release", args: func(uint8) []any { return []any{""} }, run: runRelease},
+		{name: "release", args: func(uint8) []any { return []any{""} }, run: runRelease, fault: releaseWithoutCompare,
+			old: "if has_token(held, token) then return held end", new: "if held then return held end"},
 	} {
-		t.Run(fmt.Sprintf("%s, fault %d", script.files, script.fault), func(t *testing.T) {
-			text := read(t, script.files)
+		t.Run(fmt.Sprintf("%s, fault %d", script.name, script.fault), func(t *testing.T) {
+			text, keys := scripts[script.name].Text, []string{leaseKey, counterKey}
+			if script.name == "renew" {
+				keys = keys[:1] // the model has no timer
+			}
 			if !strings.Contains(text, script.old) {
 				t.Fatalf("the script has no %q to break", script.old)
 			}
@@ -58,7 +64,7 @@ func TestNodesDoWhatTheScriptsDo(t *testing.T) {
 			for _, before := range everyNode() {
 				for token := uint8(1); token <= 3; token++ {
 					store(server, &before)
-					reply, err := c.Eval(t.Context(), text, []string{leaseKey, counterKey}, append([]any{tokenOf(us)}, script.args(token)...)...).Result()
+					reply, err := c.Eval(t.Context(), text, keys, append([]any{tokenOf(us)}, script.args(token)...)...).Result()
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -88,19 +94,6 @@ func renewArgs(uint8) []any       { return []any{ttlOf(1)} }
 func runAgree(n *node, token uint8, f fault) any { return int64(bit(n.agree(1, token, f))) }
 func runRenew(n *node, _ uint8, f fault) any     { return int64(bit(n.renew(1, 1, f))) }
 func runRelease(n *node, _ uint8, f fault) any   { return int64(bit(n.release(1, f))) }
-
-// read returns the text of the scripts, joined as package redlock sends them.
-func read(t *testing.T, names string) (text string) {
-	t.Helper()
-	for _, name := range strings.Fields(names) {
-		part, err := os.ReadFile("../../internal/wire/scripts/" + name + ".lua")
-		if err != nil {
-			t.Fatal(err)
-		}
-		text += string(part)
-	}
-	return text
-}
 
 // everyNode returns all states of a node that scripts can distinguish.
 func everyNode() (all []node) {

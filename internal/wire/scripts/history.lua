@@ -1,19 +1,9 @@
--- The history, KEYS[5]: a list of 'id:start:epoch:end:reason:identity', the latest term first. Times are in ms, by the clocks of
--- the callers. No script fails because of it.
-local ENTRY = '^(%x+):(%d+):(%d+):(%d+):([%a ]*):(.*)$'
+-- Reads the history. The keys are those of lib/node.lua.
+-- Returns the counter, and the entries.
+local now = ARGV[1]
 
-local function entry_at(index)
-  local entry = redis.pcall('LINDEX', KEYS[5], index)
-  if type(entry) == 'string' then return string.match(entry, ENTRY) end
-end
-
--- Returns the latest entry with an end, if its holder has written none. Nobody has the lease.
-local function abandoned(now, keep, count)
-  local id, start, epoch, _, reason, identity = entry_at(0)
-  if reason ~= '' then return end
-  local left = redis.call('PTTL', KEYS[4]) - keep
-  reason = 'gone'
-  if left <= 0 and #(redis.call('GET', KEYS[4]) or '') == 40 then reason, now = 'expired', now + left end
-  return table.concat({id, start, epoch == '0' and count or epoch, string.format('%.0f', now), reason, identity}, ':')
-end
-
+local counter = has_counter() and redis.call('GET', KEYS[2]) or '0'
+local entries = redis.call('LRANGE', KEYS[5], 0, -1)
+if not redis.call('GET', KEYS[1]) then entries[1] = abandoned_entry(now, counter) or entries[1] end
+table.insert(entries, 1, counter)
+return entries

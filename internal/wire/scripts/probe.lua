@@ -2,8 +2,9 @@
 -- if the lease is held. The TTL removes the key if the user may not.
 --   KEYS[1] the lease   KEYS[2] the counter, if any
 -- Returns 1, or the error that an acquisition would meet.
-local last = KEYS[2] and base('0')
-if type(last) == 'table' then return last end
+local last, err
+if KEYS[2] then last, err = last_fence('0') end
+if err then return err end
 if redis.call('SET', KEYS[1], '0', 'NX', 'PX', 1) then
   if KEYS[2] then redis.call('INCR', KEYS[1]) end
   redis.call('PEXPIRE', KEYS[1], 1)

@@ -35,7 +35,7 @@ func (c *Command) Plain(args ...wire.Arg) {
 	c.cmd.SetFirstKeyPos(int8(len(args) - 1))
 }
 
-// CallScript makes c the call of a script by its digest. If there are arguments, the first one is a token.
+// CallScript makes c the call of a script by its digest. A first argument that is a string is a token.
 func (c *Command) CallScript(s *wire.Script, keys []any, args ...any) {
 	cmdArgs := make([]any, 0, 3+len(keys)+len(args))
 	cmdArgs = append(cmdArgs, "EVALSHA", s.Digest, len(keys))

@@ -1,2 +1,0 @@
-end
-return report(plain(), delay())

@@ -1,0 +1,11 @@
+-- release.lua for a lease with a lock delay. The keys are those of lib/node.lua.
+-- The report names a delay that is left. A second call, with its nonce as the token, ends it.
+local token, channel = unpack(ARGV)
+local caller = evidence(unpack(ARGV, 3))
+
+local node, err = check_node(caller)
+if err then return err end
+local result = release(token, channel)
+if stop_timer(node, token) and result == 0 then publish(channel, '') end
+if has_history() then end_entry(parse_entry(caller.entry)) end
+return report(node, result, wait_for_timer(node))
