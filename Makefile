@@ -161,11 +161,11 @@ bench-smoke: ## run every benchmark once
 	@$(MAKE) --no-print-directory bench BENCHTIME=1x
 
 .PHONY: bench-peers
-bench-peers: redis-server ## compare with other lock libraries and hand-written Redis commands, half an hour (RUN=regexp: a part); writes docs/benchmarks.md
+bench-peers: redis-server ## compare with etcd, a Kubernetes Lease and lock libraries, 12 minutes (RUN=regexp: a part); writes docs/benchmarks.md
 	cd hack/bench && $(GO) run . -page ../../docs/benchmarks.md -run '$(RUN)'
 
 .PHONY: bench-peers-check
-bench-peers-check: redis-server ## the same in three minutes; fails when a limit is missed by more than half
+bench-peers-check: redis-server ## the same in a few minutes; fails when a limit is missed by more than half
 	cd hack/bench && $(GO) run . -short -check
 
 # Not with the race detector: it finds one in a peer.

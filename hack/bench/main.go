@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/signal"
 	"regexp"
+	"slices"
 	"syscall"
 	"time"
 
@@ -49,18 +50,16 @@ func serve(args []string) (bool, error) {
 		return true, measure.Serve(os.Stdin, os.Stdout)
 	case len(args) > 1 && args[0] == "keep":
 		return true, servers.Keep(os.Stdin, os.Stdout, args[1:])
-	case len(args) == 3 && args[0] == "link":
-		return true, servers.ServeLink(os.Stdin, os.Stdout, args[1], args[2])
 	}
 	return false, nil
 }
 
 // options are those of the command line.
 type options struct {
-	chosen         *regexp.Regexp
-	size           scenario.Size
-	check          bool
-	jsonFile, page string
+	chosen *regexp.Regexp
+	size   scenario.Size
+	check  bool
+	page   string
 }
 
 const (
@@ -74,9 +73,8 @@ func parse(args []string) (o options, err error) {
 	only := flags.String("only", "", "measure only the contenders whose name matches this `regexp`")
 	flags.IntVar(&o.size.Turns, "rounds", 0, fmt.Sprintf("how many rounds of what is measured in short turns (default %d, short %d); the others follow in proportion", fullRounds, shortRounds))
 	flags.BoolVar(&o.size.Short, "short", false, "measure all of it in a few minutes")
-	flags.BoolVar(&o.check, "check", false, fmt.Sprintf("fail when a limit is missed by more than half in each of %d runs", mostRuns))
-	flags.StringVar(&o.jsonFile, "json", "", "write the results, with those of each round, to this `file`")
-	flags.StringVar(&o.page, "page", "", "write the tables into this Markdown `file`, between its marks, and plots into the folder of its name")
+	flags.BoolVar(&o.check, "check", false, fmt.Sprintf("fail when a scenario misses a limit by more than half in each of %d runs", mostRuns))
+	flags.StringVar(&o.page, "page", "", "write the tables into this Markdown `file`, between its marks, and results.json into the folder of its name")
 	flags.StringVar(&o.size.Profiles, "profile", "", "write the CPU and allocation profiles of every contender to this `folder`")
 	if err := flags.Parse(args); err != nil {
 		return o, err
@@ -121,8 +119,8 @@ func compare(ctx context.Context, o options) error {
 	if len(results.Scenarios) == 0 {
 		return errors.New("no scenario has such a name and such a contender")
 	}
-	if o.jsonFile != "" {
-		if err := results.WriteFile(o.jsonFile); err != nil {
+	if o.size.Only == nil { // limits compare contenders
+		if err := results.WriteVerdicts(os.Stdout); err != nil {
 			return err
 		}
 	}
@@ -131,8 +129,8 @@ func compare(ctx context.Context, o options) error {
 			return err
 		}
 	}
-	if o.check {
-		return results.WriteVerdicts(os.Stdout)
+	if o.check && slices.ContainsFunc(order, results.Failed) {
+		return errors.New("a limit is missed by more than half")
 	}
 	return nil
 }
@@ -140,8 +138,8 @@ func compare(ctx context.Context, o options) error {
 // mostRuns is how often -check measures a scenario that misses a limit.
 const mostRuns = 4
 
-// measureOne adds the results of a scenario. With -check it repeats the scenario until each limit was met in one of the runs:
-// other load on the machine misses one limit now and another one then, a fault of the library misses the same one every time.
+// measureOne adds the results of a scenario. With -check it repeats a scenario that fails: other load on the machine fails one run,
+// and a fault of the library fails all.
 func measureOne(ctx context.Context, s *scenario.Scenario, o options, results *report.Report) error {
 	for run := 1; ; run++ {
 		begin := time.Now()

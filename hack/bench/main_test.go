@@ -1,15 +1,13 @@
 package main
 
 import (
-	"encoding/json"
-	"io"
 	"log"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
-	"strings"
+	"runtime"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 
@@ -30,59 +28,61 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// A run measures every contender, and writes all requested output.
-func TestRunWritesResults(t *testing.T) {
+func TestRunReplacesItsPartOfThePage(t *testing.T) {
 	dir := t.TempDir()
-	page, results := filepath.Join(dir, "page.md"), filepath.Join(dir, "all.json")
-	text := "# Title\n\n<!-- bench: elections -->\n<!-- bench: end -->\n\n<!-- bench: begin -->\nold\n<!-- bench: end -->\n\nThe rest.\n"
-	if err := os.WriteFile(page, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
+	page := filepath.Join(dir, "benchmarks.md")
+	must(t, os.WriteFile(page, read(t, "../../docs/benchmarks.md"), 0o600))
+	must(t, os.Mkdir(filepath.Join(dir, "benchmarks"), 0o700))
+	must(t, os.WriteFile(filepath.Join(dir, "benchmarks", "results.json"), []byte("{}"), 0o600))
+	for _, name := range []string{"pairs-1", "pairs-64"} {
+		o, err := parse([]string{"-rounds", "2", "-page", page, "-run", name})
+		must(t, err)
+		must(t, compare(t.Context(), o))
 	}
-	o, err := parse([]string{"-rounds", "2", "-json", results, "-page", page, "-run", "^(pairs-1|redlock)$"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := compare(t.Context(), o); err != nil {
-		t.Fatal(err)
-	}
-
-	var written report.Report
-	if err := json.Unmarshal(read(t, results), &written); err != nil {
-		t.Fatal(err)
-	}
-	if len(written.Scenarios) != 2 || written.Scenarios[0].Name != "pairs-1" || written.Scenarios[1].Name != "redlock" {
-		t.Fatalf("the scenarios are %v", written.Scenarios)
-	}
-	for _, s := range written.Scenarios {
-		for _, c := range s.Contenders {
-			if c.Error != "" || len(c.Rounds) != 2 {
-				t.Errorf("%s, %s: %d rounds, error %q", s.Name, c.Name, len(c.Rounds), c.Error)
-			}
-			for _, column := range s.Columns {
-				if v, measured := c.Metrics[column.Head]; !measured || (v <= 0 && column.Head != "failed") {
-					t.Errorf("%s, %s: %s is %v", s.Name, c.Name, column.Head, v)
-				}
-			}
-		}
-		if floor := s.Contenders[slices.IndexFunc(s.Contenders, isFloor)]; floor.Metrics["to the floor"] != 1 {
-			t.Errorf("%s: the floor is %v times itself", s.Name, floor.Metrics["to the floor"])
-		}
-	}
-	for _, want := range []string{"# Title", "| our limit |", "### Limits", "(page/lock-unlock.svg)", "| rueidislock | ", "The rest."} {
-		if !strings.Contains(string(read(t, page)), want) {
+	for _, want := range []string{`# Benchmarks`, `\| lock and unlock \| \d`, `in 64 goroutines \| \d`, `3 candidates \| no result`} {
+		if !regexp.MustCompile(want).Match(read(t, page)) {
 			t.Errorf("the page lacks %q:\n%s", want, read(t, page))
 		}
 	}
-	// A second run replaces what it measures, and keeps the rest.
-	o.chosen, o.jsonFile = regexp.MustCompile("^redlock$"), ""
-	must(t, compare(t.Context(), o))
-	for _, want := range []string{"### Lock and unlock, 1 goroutine", "| rueidislock | ", "### Redlock on three nodes"} {
-		if n := strings.Count(string(read(t, page)), want); n != 1 {
-			t.Errorf("after a second run the page has %q %d times:\n%s", want, n, read(t, page))
+}
+
+// etcd and client-go take part if KUBEBUILDER_ASSETS has their servers, which take many minutes to build.
+func TestScenariosFillEveryColumn(t *testing.T) {
+	size := scenario.Size{Turns: 1, Short: true}
+	if os.Getenv("KUBEBUILDER_ASSETS") == "" {
+		size.Only = regexp.MustCompile("hand-written|red")
+	}
+	for _, s := range scenario.All() {
+		if s.Name == "elections-handover-100" || s.Name == "cron-10000" { // when small, they equal their siblings
+			continue
+		}
+		t.Run(s.Name, func(t *testing.T) {
+			small := s.Task(size)
+			small.Count, small.Repeat, small.Window = 3, 3, 200*time.Millisecond
+			small.Renew = min(small.Renew, 100*time.Millisecond)
+			s.Task, s.Fewer = func(scenario.Size) measure.Task { return small }, nil
+			result, err := s.Run(t.Context(), size)
+			must(t, err)
+			for _, c := range result.Contenders {
+				checkContender(t, s, c)
+			}
+		})
+	}
+}
+
+func checkContender(t *testing.T, s *scenario.Scenario, c *report.Contender) {
+	t.Helper()
+	if c.Error != "" || c.Metrics["lost"] != 0 || c.Metrics["not begun"] != 0 || c.Metrics["failed"] != 0 {
+		t.Errorf("%+v", c)
+	}
+	for _, column := range s.Columns {
+		if _, found := c.Metrics[column.Head]; !found && (column.Key != "server cpu" || runtime.GOOS == "linux") {
+			t.Errorf("%s lacks %q", c.Name, column.Head)
 		}
 	}
-	if svg := string(read(t, filepath.Join(dir, "page", "lock-unlock.svg"))); !strings.Contains(svg, "rueidislock") {
-		t.Errorf("the plot lacks a contender:\n%s", svg)
+	polls := c.Name == contender.Redsync || c.Name == contender.Redislock
+	if n, found := c.Metrics["idle commands"]; found && (n > 1) != polls {
+		t.Errorf("%s sends %v commands while it is idle, polls: %v", c.Name, n, polls)
 	}
 }
 
@@ -90,17 +90,15 @@ func TestRunWritesResults(t *testing.T) {
 func TestCheckRepeatsWhatMissesALimit(t *testing.T) {
 	runs := 0
 	failing := &scenario.Scenario{
-		Name: "leases", Contenders: []string{contender.Ours}, FullRounds: 1,
+		Name: "pairs-1", Contenders: []string{contender.Ours}, FullRounds: 1,
 		Task: func(scenario.Size) measure.Task { runs++; return measure.Task{Kind: "unknown"} },
 	}
 	results := new(report.Report)
 	must(t, measureOne(t.Context(), failing, options{check: true}, results))
-	if err := results.WriteVerdicts(io.Discard); err == nil || runs != mostRuns {
-		t.Errorf("after %d runs the verdicts end with %v, want %d runs and an error", runs, err, mostRuns)
+	if !results.Failed(failing.Name) || runs != mostRuns {
+		t.Errorf("after %d runs Failed is %v, want %d runs and true", runs, results.Failed(failing.Name), mostRuns)
 	}
 }
-
-func isFloor(c *report.Contender) bool { return c.Name == contender.Floor }
 
 func read(t *testing.T, file string) []byte {
 	t.Helper()
@@ -109,24 +107,6 @@ func read(t *testing.T, file string) []byte {
 		t.Fatal(err)
 	}
 	return text
-}
-
-// All limits and plots refer to existing metrics.
-func TestLimitsAndPlotsNameWhatIsMeasured(t *testing.T) {
-	columns := make(map[string]bool)
-	for _, s := range scenario.All() {
-		for _, c := range s.Columns {
-			columns[s.Name+", "+c.Head] = true
-			for _, name := range s.Contenders {
-				columns[s.Name+", "+c.Head+", "+name] = true
-			}
-		}
-	}
-	for _, name := range report.References() {
-		if !columns[name] {
-			t.Errorf("nothing is measured as %q", name)
-		}
-	}
 }
 
 func TestParseRefusesBadFlags(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"net"
 	"time"
 
@@ -30,20 +31,21 @@ type Candidate interface {
 // Work is what a leader does. leads reports whether its term lasts.
 type Work func(leads func() bool)
 
-// OpenCandidate connects the contender of that name. A lock library leads by holding a lease.
+// OpenCandidate connects the contender of that name.
 func OpenCandidate(name string, s Settings) (Candidate, error) {
 	switch name {
 	case OursElection:
-		o, err := newOurs(s, plainNode)
+		o, err := openOurs(name, s)
 		return oursCandidate{o}, err
+	case OursFenced, OursDelayed:
+		o, err := openOurs(name, s)
+		return lockCandidate{o}, err
 	case Etcd:
 		return openEtcd(s)
 	case KubeLease:
 		return openKube(s)
-	default:
-		session, err := Open(name, s)
-		return lockCandidate{session}, err
 	}
+	return nil, fmt.Errorf("no candidate is called %q", name)
 }
 
 // renewDeadline keeps the proportion of client-go's defaults.
@@ -61,10 +63,11 @@ func (c oursCandidate) Lead(ctx context.Context, name string, work Work) error {
 	})
 }
 
-type lockCandidate struct{ Session }
+// lockCandidate leads by holding a lease.
+type lockCandidate struct{ *ours }
 
 func (c lockCandidate) Lead(ctx context.Context, name string, work Work) error {
-	m := c.Mutex(name)
+	m := c.newLock(name)
 	if err := m.Lock(ctx); err != nil {
 		return err
 	}
@@ -82,7 +85,7 @@ type etcdCandidate struct {
 const etcdCampaigns = 500
 
 func openEtcd(s Settings) (Candidate, error) {
-	client, err := clientv3.New(clientv3.Config{Endpoints: s.Addrs})
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{s.Addr}})
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +120,7 @@ type kubeCandidate struct {
 
 func openKube(s Settings) (Candidate, error) {
 	client, err := coordination.NewForConfig(&rest.Config{
-		Host: "https://" + s.Addrs[0], BearerToken: s.Token, TLSClientConfig: rest.TLSClientConfig{CAFile: s.CAFile},
+		Host: "https://" + s.Addr, BearerToken: s.Token, TLSClientConfig: rest.TLSClientConfig{CAFile: s.CAFile},
 		ContentConfig: rest.ContentConfig{ContentType: runtime.ContentTypeProtobuf},
 		QPS:           -1,                          // the default would renew only ten Leases in time
 		Dial:          new(net.Dialer).DialContext, // otherwise all candidates share one connection

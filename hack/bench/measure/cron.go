@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/cronjob"
 )
@@ -41,7 +39,7 @@ func cronTick(ctx context.Context, t Task) (Result, error) {
 	var replicas sync.WaitGroup
 	defer func() { stop(); replicas.Wait() }()
 	for range 3 {
-		leases, err := connect.To(t.Addrs...)
+		leases, err := connect.To(t.Addr)
 		if err != nil {
 			return Result{}, err
 		}
@@ -58,13 +56,6 @@ func cronTick(ctx context.Context, t Task) (Result, error) {
 	if n := started.Load(); n != int64(t.Count) {
 		return Result{}, fmt.Errorf("%d runs of %d jobs", n, t.Count)
 	}
-	watch := redis.NewClient(&redis.Options{Addr: t.Direct})
-	defer watch.Close()
-	idle, err := startCosts(ctx, watch)
-	if err != nil {
-		return Result{}, err
-	}
-	time.Sleep(t.Idle)
-	values, err := idle.per(ctx, 1)
-	return Result{Values: map[string]float64{"all started": float64(took.Load()), "cpu": float64(cpu), "idle commands": values["commands"]}}, err
+	idle, err := idleCommands(ctx, t)
+	return Result{Values: map[string]float64{"all started": float64(took.Load()), "cpu": float64(cpu), "idle commands": idle}}, err
 }

@@ -29,7 +29,7 @@ func startElections(ctx context.Context, t Task) (Measurement, error) {
 	if err != nil {
 		return nil, err
 	}
-	warmUpWith(t.Count, func(name string) error { return c.Lead(ctx, name, func(func() bool) {}) })
+	warmUp(t.Count, func(name string) error { return c.Lead(ctx, name, func(func() bool) {}) })
 	campaign, stop := context.WithCancel(context.WithoutCancel(ctx))
 	e := &elections{task: t, candidate: c, stop: stop}
 	terms := make(chan func() bool, t.Count)

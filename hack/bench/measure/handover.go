@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ndyakov/go-redlock/hack/bench/servers"
+	"github.com/ndyakov/go-redlock/hack/bench/contender"
 )
 
 // calm is the time that waiters have to become idle.
@@ -14,11 +14,11 @@ const calm = 500 * time.Millisecond
 // handover lets Count waiters in this process queue for one key. It measures from the call of Unlock to the return of the next
 // holder's Lock. Finally the last holder keeps the lease, and the commands of the waiters are counted.
 func handover(ctx context.Context, t Task) (_ Result, err error) {
-	s, watch, end, err := session(t)
+	s, err := contender.Open(t.Contender, t.Settings)
 	if err != nil {
 		return Result{}, err
 	}
-	defer func() { err = errors.Join(err, end()) }()
+	defer func() { err = errors.Join(err, s.Close()) }()
 	var holders []holder
 	for range t.Count + 1 {
 		m := s.Mutex("handover")
@@ -36,27 +36,14 @@ func handover(ctx context.Context, t Task) (_ Result, err error) {
 	if err := r.warmUp(); err != nil {
 		return Result{}, err
 	}
-	var errs []error
-	count := func() float64 {
-		n, err := servers.Commands(ctx, watch)
-		errs = append(errs, err)
-		return float64(n)
-	}
-	first := count()
 	samples, err := r.measure()
 	if err != nil {
 		return Result{}, err
 	}
-	last := count()
 	time.Sleep(calm)
-	quiet := count()
-	time.Sleep(t.Idle)
-	later := count()
+	commands, err := idleCommands(ctx, t)
 	return Result{
 		Samples: map[string][]float64{"handover": samples},
-		Values: map[string]float64{ // INFO counts itself
-			"commands":      (last - first - 1) / float64(len(samples)),
-			"idle commands": (later - quiet - 1) / float64(t.Count) / t.Idle.Seconds(),
-		},
-	}, errors.Join(errs...)
+		Values:  map[string]float64{"idle commands": commands / float64(t.Count) / t.Idle.Seconds()},
+	}, err
 }

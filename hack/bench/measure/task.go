@@ -10,7 +10,6 @@ import (
 	"io"
 	"time"
 
-	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/ndyakov/go-redlock/hack/bench/contender"
@@ -22,14 +21,12 @@ type Task struct {
 	Contender string
 	contender.Settings
 
-	Direct   string        // the first node without the link: for whoever watches
-	Count    int           // goroutines, waiters, leases or elections
+	Count    int           // goroutines, waiters, candidates, elections or jobs
 	Repeat   int           // how often at most, where it is counted
 	Window   time.Duration // how long
-	WarmUp   int           // how often before anything is counted
 	Hold     time.Duration // how long a lease is held before it is handed over
-	Idle     time.Duration // how long the waiters' commands are counted
-	Patience time.Duration // how long to wait for a lease before it counts as not acquired
+	Idle     time.Duration // how long the commands of an idle contender are counted
+	Patience time.Duration // how long terms or jobs may take to begin
 	Bound    time.Duration // what has not been measured after it has failed
 	Profile  string        // where profiles of the rounds are written, if anywhere
 
@@ -51,25 +48,11 @@ type Measurement interface {
 // kinds are the kinds of measurements.
 var kinds = map[string]func(context.Context, Task) (Measurement, error){
 	"pairs":      startPairs,
-	"steps":      startSteps,
 	"handover":   inOne(handover),
-	"crash":      inOne(crash),
-	"silence":    inOne(silence),
-	"leases":     inOne(leases),
-	"waiters":    inOne(waiters),
 	"elections":  startElections,
 	"renewals":   inOne(renewalsAndHandovers),
 	"cron":       inOne(cronTick),
 	"succession": inOne(succession),
-}
-
-// Start prepares a measurement.
-func Start(ctx context.Context, t Task) (Measurement, error) {
-	start, known := kinds[t.Kind]
-	if !known {
-		return nil, fmt.Errorf("no measurement is called %q", t.Kind)
-	}
-	return start(ctx, t)
 }
 
 // oneRound is a measurement that starts anew in each round.
@@ -93,6 +76,10 @@ func Serve(in io.Reader, out io.Writer) (err error) {
 	if err := decoder.Decode(&t); err != nil {
 		return err
 	}
+	start, known := kinds[t.Kind]
+	if !known {
+		return fmt.Errorf("no measurement is called %q", t.Kind)
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	turns := make(chan struct{})
@@ -108,7 +95,7 @@ func Serve(in io.Reader, out io.Writer) (err error) {
 		}
 	}()
 
-	m, err := within(ctx, t, func(ctx context.Context) (Measurement, error) { return Start(ctx, t) })
+	m, err := within(ctx, t, func(ctx context.Context) (Measurement, error) { return start(ctx, t) })
 	if err != nil {
 		return err
 	}
@@ -137,13 +124,4 @@ func within[T any](ctx context.Context, t Task, do func(context.Context) (T, err
 	ctx, cancel := context.WithTimeout(ctx, t.Bound)
 	defer cancel()
 	return do(ctx)
-}
-
-// session opens the contender of a task, and a client for watching its first node.
-func session(t Task) (s contender.Session, watch *redis.Client, end func() error, err error) {
-	if s, err = contender.Open(t.Contender, t.Settings); err != nil {
-		return nil, nil, nil, err
-	}
-	watch = redis.NewClient(&redis.Options{Addr: t.Direct})
-	return s, watch, func() error { return errors.Join(s.Close(), watch.Close()) }, nil
 }

@@ -4,9 +4,12 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"strconv"
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/hack/bench/contender"
 )
@@ -31,12 +34,28 @@ func liveMemory() float64 {
 	return float64(m.HeapAlloc + m.StackInuse)
 }
 
-// warmUp opens the connections, and starts as many goroutines as there will be. What remains of them does not belong to a lease.
-func warmUp(ctx context.Context, goroutines int, s contender.Session) {
-	warmUpWith(goroutines, func(name string) error { return pair(ctx, s.Mutex(name)) })
+// idleCommands returns the number of commands that Redis executes in the time of Idle, including those of scripts.
+func idleCommands(ctx context.Context, t Task) (float64, error) {
+	client := redis.NewClient(&redis.Options{Addr: t.Addr})
+	defer client.Close()
+	count := func() (float64, error) {
+		info := client.InfoMap(ctx, "stats")
+		if err := info.Err(); err != nil {
+			return 0, err
+		}
+		return strconv.ParseFloat(info.Item("Stats", "total_commands_processed"), 64)
+	}
+	before, err := count()
+	if err != nil {
+		return 0, err
+	}
+	time.Sleep(t.Idle)
+	after, err := count()
+	return after - before - 1, err // INFO counts itself
 }
 
-func warmUpWith(goroutines int, use func(name string) error) {
+// warmUp opens the connections, and starts as many goroutines as there will be. What remains of them belongs to no election.
+func warmUp(goroutines int, use func(name string) error) {
 	var wg sync.WaitGroup
 	all := make(chan struct{})
 	for i := range goroutines {

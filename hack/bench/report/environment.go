@@ -1,13 +1,11 @@
 package report
 
 import (
-	"bufio"
 	"os"
 	"os/exec"
 	"runtime"
 	"runtime/debug"
 	"strings"
-	"time"
 )
 
 // Environment is the environment of a report.
@@ -25,11 +23,8 @@ var compared = []string{
 	"github.com/redis/go-redis/v9", "github.com/go-redsync/redsync/v4", "github.com/bsm/redislock", "github.com/redis/rueidis",
 }
 
-// Today returns the date.
-func Today() string { return time.Now().UTC().Format(time.DateOnly) }
-
-// Load returns the machine's load average of the last minute, on Linux.
-func Load() string {
+// load returns the machine's load average of the last minute, on Linux.
+func load() string {
 	text, err := os.ReadFile("/proc/loadavg")
 	if err != nil {
 		return "unknown"
@@ -61,13 +56,9 @@ func Look() Environment {
 
 // processor returns the processor's name, on Linux.
 func processor() string {
-	f, err := os.Open("/proc/cpuinfo")
-	if err != nil {
-		return "an unknown processor"
-	}
-	defer func() { _ = f.Close() }()
-	for lines := bufio.NewScanner(f); lines.Scan(); {
-		if name, value, _ := strings.Cut(lines.Text(), ":"); strings.TrimSpace(name) == "model name" {
+	text, _ := os.ReadFile("/proc/cpuinfo")
+	for line := range strings.Lines(string(text)) {
+		if name, value, _ := strings.Cut(line, ":"); strings.TrimSpace(name) == "model name" {
 			return strings.TrimSpace(value)
 		}
 	}
@@ -75,10 +66,7 @@ func processor() string {
 }
 
 func redisVersion() string {
-	out, err := exec.Command("redis-server", "--version").Output()
-	if err != nil {
-		return "unknown"
-	}
+	out, _ := exec.Command("redis-server", "--version").Output()
 	for word := range strings.FieldsSeq(string(out)) {
 		if version, found := strings.CutPrefix(word, "v="); found {
 			return version

@@ -58,7 +58,7 @@ func digits(v float64) int {
 	}
 }
 
-// Row writes the metrics of a contender in the order of the columns.
+// row writes the metrics of a contender in the order of the columns.
 func (s *Scenario) row(c *Contender) []string {
 	var cells []string
 	for _, column := range s.Columns {
@@ -78,7 +78,7 @@ func (s *Scenario) row(c *Contender) []string {
 // WriteText writes a scenario for a terminal.
 func (s *Scenario) WriteText(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	heads := []string{s.Title}
+	heads := []string{s.Name}
 	for _, c := range s.Columns {
 		heads = append(heads, c.Head)
 	}

@@ -4,35 +4,27 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 )
 
-// The generated parts of a page begin with one of these lines, and end with endMark.
+// A generated part of the page begins with a line that names it, and ends with endMark.
 const (
-	electionsMark = "<!-- bench: elections -->" // optional
-	beginMark     = "<!-- bench: begin -->"
-	endMark       = "<!-- bench: end -->"
+	beginMark = "<!-- bench: %s -->"
+	endMark   = "<!-- bench: end -->"
 )
 
-// resultsFile has the results that the page shows. It is in the folder of the plots.
-const resultsFile = "results.json"
-
-// UpdatePage replaces the generated part of a Markdown page, and the results and plots in the folder with its name. Scenarios
-// that are not in r are kept. order has the names of all scenarios.
+// UpdatePage replaces the generated parts of a Markdown page, and results.json in the folder with its name. Scenarios that are not
+// in r are kept. order has the names of all scenarios.
 func (r *Report) UpdatePage(file string, order []string) error {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
-	dir := strings.TrimSuffix(file, filepath.Ext(file))
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	shown, err := readResults(filepath.Join(dir, resultsFile))
+	resultsFile := filepath.Join(strings.TrimSuffix(file, filepath.Ext(file)), "results.json")
+	shown, err := Read(resultsFile)
 	if err != nil {
 		return err
 	}
@@ -40,45 +32,27 @@ func (r *Report) UpdatePage(file string, order []string) error {
 	if err != nil {
 		return err
 	}
-	drawings := merged.drawAll()
-	page, err := replacePart(string(text), beginMark, merged.markdown(filepath.Base(dir), drawings))
-	if err == nil && strings.Contains(page, electionsMark) {
-		page, err = replacePart(page, electionsMark, merged.electionTable())
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", file, err)
-	}
-	for name, svg := range drawings {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(svg), 0o644); err != nil {
-			return err
+	page := string(text)
+	for name, part := range merged.parts() {
+		if page, err = replacePart(page, fmt.Sprintf(beginMark, name), part); err != nil {
+			return fmt.Errorf("%s: %w", file, err)
 		}
 	}
-	if err := merged.withoutRounds().WriteFile(filepath.Join(dir, resultsFile)); err != nil {
-		return err
-	}
-	return os.WriteFile(file, []byte(page), 0o644)
-}
-
-// readResults returns an empty report if there are none.
-func readResults(file string) (*Report, error) {
-	r := new(Report)
-	text, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return r, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(text, r)
-	}
-	return r, err
-}
-
-// WriteFile writes a report as JSON.
-func (r *Report) WriteFile(file string) error {
-	text, err := json.MarshalIndent(r, "", "\t")
+	results, err := json.MarshalIndent(merged, "", "\t")
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(file, append(text, '\n'), 0o644)
+	return errors.Join(os.WriteFile(resultsFile, append(results, '\n'), 0o644), os.WriteFile(file, []byte(page), 0o644))
+}
+
+// Read reads the results.json of a page.
+func Read(file string) (*Report, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	r := new(Report)
+	return r, json.Unmarshal(text, r)
 }
 
 // replacedBy returns the scenarios of both reports, in order. next has precedence. Results of different machines or versions
@@ -102,22 +76,6 @@ func (r *Report) replacedBy(next *Report, order []string) (*Report, error) {
 
 func (e Environment) comparable(other Environment) bool {
 	return e.Machine == other.Machine && e.CPUs == other.CPUs && slices.Equal(e.Versions, other.Versions)
-}
-
-// withoutRounds returns the report without the data that only -json needs.
-func (r *Report) withoutRounds() *Report {
-	brief := &Report{Environment: r.Environment}
-	for _, s := range r.Scenarios {
-		scenario := *s
-		scenario.Contenders = nil
-		for _, c := range s.Contenders {
-			contender := *c
-			contender.Rounds = nil
-			scenario.Contenders = append(scenario.Contenders, &contender)
-		}
-		brief.Scenarios = append(brief.Scenarios, &scenario)
-	}
-	return brief
 }
 
 func replacePart(page, mark, part string) (string, error) {

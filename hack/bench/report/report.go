@@ -4,6 +4,7 @@ package report
 import (
 	"math"
 	"slices"
+	"time"
 
 	"github.com/ndyakov/go-redlock/hack/bench/stat"
 )
@@ -12,50 +13,42 @@ import (
 type Report struct {
 	Environment Environment
 	Scenarios   []*Scenario
-
-	best map[limitName]Verdict // of all runs of a scenario
-}
-
-// Add adds the results of a scenario. Results of an earlier run are replaced, but a limit that was met then remains met for
-// Failed and WriteVerdicts.
-func (r *Report) Add(s *Scenario) {
-	earlier := func(other *Scenario) bool { return other.Name == s.Name }
-	r.Scenarios = append(slices.DeleteFunc(r.Scenarios, earlier), s)
-	if r.best == nil {
-		r.best = make(map[limitName]Verdict)
-	}
-	for _, v := range r.Check() {
-		if best, known := r.best[v.name()]; v.Scenario == s.Name && (!known || v.betterThan(best)) {
-			r.best[v.name()] = v
-		}
-	}
 }
 
 // Scenario has the results of one scenario.
 type Scenario struct {
 	Name       string
-	Title      string
-	About      string // how it was measured
 	Date       string
 	Load       string // average of the machine before, of one minute
 	Rounds     int
+	Servers    []string `json:",omitempty"` // the versions of etcd and kube-apiserver, which other scenarios do not need
 	Columns    []Column
 	Contenders []*Contender
+}
+
+// Begin returns a scenario without results, with the date and the load of the machine.
+func Begin(name string, rounds int, columns []Column) *Scenario {
+	return &Scenario{Name: name, Date: time.Now().UTC().Format(time.DateOnly), Load: load(), Rounds: rounds, Columns: columns}
+}
+
+// Add adds the results of a scenario, in place of its earlier ones.
+func (r *Report) Add(s *Scenario) {
+	r.Scenarios = slices.DeleteFunc(r.Scenarios, func(other *Scenario) bool { return other.Name == s.Name })
+	r.Scenarios = append(r.Scenarios, s)
 }
 
 // Contender has the results of one contender.
 type Contender struct {
 	Name    string
-	Error   string               `json:",omitempty"` // of the last round that failed
-	Metrics map[string]float64   // by the heads of the columns
-	Rounds  []map[string]float64 `json:",omitempty"` // what was measured in each round
+	Error   string             `json:",omitempty"` // of the last round that failed
+	Metrics map[string]float64 // by the heads of the columns
 }
 
 // Column is one metric of a scenario.
 type Column struct {
 	Head string
-	Key  string // of what was measured
-	How  How    // the values of the rounds become one
+	Key  string `json:"-"` // of what was measured
+	How  How    `json:"-"` // the values of the rounds become one
 	Unit Unit
 }
 
@@ -116,14 +109,7 @@ func (m Measured) series(key string) []float64 {
 	return series
 }
 
-func known(values []float64) (known []float64) {
-	for _, v := range values {
-		if !math.IsNaN(v) {
-			known = append(known, v)
-		}
-	}
-	return known
-}
+func known(values []float64) []float64 { return slices.DeleteFunc(values, math.IsNaN) }
 
 func (r *Report) scenario(name string) *Scenario {
 	for _, s := range r.Scenarios {
@@ -134,25 +120,37 @@ func (r *Report) scenario(name string) *Scenario {
 	return nil
 }
 
-// value returns a metric by the head of its column.
-func (r *Report) value(scenario, contender, metric string) (v float64, found bool) {
-	s := r.scenario(scenario)
+// figure names one result. Its metric is the head of a column.
+type figure struct{ scenario, contender, metric string }
+
+// value returns a figure. A contender that failed in one round has none.
+func (r *Report) value(f figure) (v float64, found bool) {
+	s := r.scenario(f.scenario)
 	if s == nil {
 		return 0, false
 	}
 	for _, c := range s.Contenders {
-		if c.Name == contender && c.Error == "" {
-			v, found = c.Metrics[metric]
+		if c.Name == f.contender && c.Error == "" {
+			v, found = c.Metrics[f.metric]
 		}
 	}
 	return v, found
 }
 
-func (s *Scenario) unit(metric string) Unit {
-	for _, c := range s.Columns {
-		if c.Head == metric {
+// unit returns the unit of a figure whose scenario was measured.
+func (r *Report) unit(f figure) Unit {
+	for _, c := range r.scenario(f.scenario).Columns {
+		if c.Head == f.metric {
 			return c.Unit
 		}
 	}
 	return Count
+}
+
+func (r *Report) format(f figure) string {
+	v, found := r.value(f)
+	if !found {
+		return "no result"
+	}
+	return r.unit(f).Format(v)
 }

@@ -1,8 +1,8 @@
 package report
 
 import (
-	"io"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -30,7 +30,7 @@ func TestMetricsAggregateRounds(t *testing.T) {
 	}
 }
 
-// measured returns a report with one metric of one contender in each scenario.
+// measured adds contenders with a value for the first column.
 func measured(s *Scenario, values map[string]float64) *Scenario {
 	for name, v := range values {
 		s.Contenders = append(s.Contenders, &Contender{Name: name, Metrics: map[string]float64{s.Columns[0].Head: v}})
@@ -38,104 +38,59 @@ func measured(s *Scenario, values map[string]float64) *Scenario {
 	return s
 }
 
-func TestCheckComparesWithLimits(t *testing.T) {
-	const ours = contender.Ours
-	healthy := func(v float64) *Scenario {
-		return measured(&Scenario{Name: "redlock", Columns: []Column{{Head: "unlock p50", Unit: Time}}}, map[string]float64{ours: v})
+func TestResultsAreJudgedByTheirLimits(t *testing.T) {
+	const ours, etcd = contender.Ours, contender.Etcd
+	one := func(name string, unit Unit, values map[string]float64) *Scenario {
+		return measured(&Scenario{Name: name, Columns: []Column{{Head: "time", Unit: unit}}}, values)
 	}
-	one := func(name, head string, values map[string]float64) *Scenario {
-		return measured(&Scenario{Name: name, Columns: []Column{{Head: head}}}, values)
-	}
-	timed := func(name, head, contender string, v float64) *Scenario {
-		return measured(&Scenario{Name: name, Columns: []Column{{Head: head, Unit: Time}}}, map[string]float64{contender: v})
-	}
+	result := figure{"a", ours, "time"}
+	absolute, none := limit{figure: result, most: 2}, limit{figure: result}
+	relative := limit{figure: result, most: 2, of: figure{"b", etcd, "time"}}
+	slowMachine := one("pairs-1", Time, map[string]float64{contender.Floor: 2 * goalPair})
 	for _, c := range []struct {
-		what           string
-		scenarios      []*Scenario
-		scenario, head string
-		met, failed    bool
+		what  string
+		limit limit
+		unit  Unit
+		value float64
+		other *Scenario
+		want  verdict
 	}{
-		{"a ratio at its limit", []*Scenario{one("pairs-1", "to the floor", map[string]float64{ours: 1.3})}, "pairs-1", "to the floor", true, false},
-		{"a ratio above it", []*Scenario{one("pairs-1", "to the floor", map[string]float64{ours: 1.94})}, "pairs-1", "to the floor", false, false},
-		{"a ratio above it by more than half", []*Scenario{one("pairs-1", "to the floor", map[string]float64{ours: 1.96})}, "pairs-1", "to the floor", false, true},
-		{"a ratio above it, but not above redsync's", []*Scenario{one("pairs-1", "to the floor", map[string]float64{ours: 1.5, contender.Redsync: 1.5})}, "pairs-1", "to the floor", true, false},
-		{"what was not measured", []*Scenario{one("pairs-1", "time", map[string]float64{ours: 1})}, "pairs-1", "to the floor", false, true},
-		{"no lost lease", []*Scenario{one("leases", "lost", map[string]float64{ours: 0})}, "leases", "lost", true, false},
-		{"one lost lease", []*Scenario{one("leases", "lost", map[string]float64{ours: 1})}, "leases", "lost", false, true},
-		{"as fast as the best peer", []*Scenario{one("slow-pairs", "pairs per second", map[string]float64{ours: 900, contender.Redsync: 900, contender.Redislock: 500, contender.Floor: 5000})}, "slow-pairs", "pairs per second", true, false},
-		{"not as fast", []*Scenario{one("slow-pairs", "pairs per second", map[string]float64{ours: 700, contender.Redsync: 900})}, "slow-pairs", "pairs per second", false, false},
-		{"slower by more than half", []*Scenario{one("slow-pairs", "pairs per second", map[string]float64{ours: 599, contender.Redsync: 900})}, "slow-pairs", "pairs per second", false, true},
-		{"no peer to compare with", []*Scenario{one("slow-pairs", "pairs per second", map[string]float64{ours: 700})}, "slow-pairs", "pairs per second", false, true},
-		{"a fault that doubles the time", []*Scenario{healthy(1 * ms), one("redlock-silent", "unlock p50", map[string]float64{ours: 2 * ms})}, "redlock-silent", "unlock p50", true, false},
-		{"a fault that costs too much", []*Scenario{healthy(1 * ms), one("redlock-silent", "unlock p50", map[string]float64{ours: 3.1 * ms})}, "redlock-silent", "unlock p50", false, true},
-		{"a slow handover", []*Scenario{timed("pairs-1", "time", contender.Floor, 0.085*ms), timed("handover-1", "p50", ours, 1.3*ms)}, "handover-1", "p50", false, true},
-		{"a slow handover on a slow machine", []*Scenario{timed("pairs-1", "time", contender.Floor, 0.17*ms), timed("handover-1", "p50", ours, 2.3*ms)}, "handover-1", "p50", false, false},
-		{"one that is slower still", []*Scenario{timed("pairs-1", "time", contender.Floor, 0.17*ms), timed("handover-1", "p50", ours, 2.5*ms)}, "handover-1", "p50", false, true},
-	} {
-		v := find(t, &Report{Scenarios: c.scenarios}, c.scenario, c.head)
-		if v == nil || v.Met != c.met || v.Failed != c.failed {
-			t.Errorf("%s: the verdict is %+v, want met %v, failed %v", c.what, v, c.met, c.failed)
-		}
-	}
-	alone := one("redlock-silent", "unlock p50", map[string]float64{ours: 1})
-	if v := find(t, &Report{Scenarios: []*Scenario{alone}}, "redlock-silent", "unlock p50"); v != nil {
-		t.Errorf("a limit without the scenario that it is compared with has the verdict %+v", v)
-	}
-}
-
-func find(t *testing.T, r *Report, scenario, metric string) *Verdict {
-	t.Helper()
-	for _, v := range r.Check() {
-		if v.Scenario == scenario && v.Metric == metric && v.Contender == contender.Ours {
-			return &v
-		}
-	}
-	return nil
-}
-
-// A contender that failed in one round has not met the limit.
-func TestFailureIsNoResult(t *testing.T) {
-	s := measured(&Scenario{Name: "leases", Columns: []Column{{Head: "lost"}}}, map[string]float64{contender.Ours: 0})
-	s.Contenders[0].Error = "exit status 1"
-	r := new(Report)
-	r.Add(s)
-	if v := find(t, r, "leases", "lost"); v == nil || !v.Failed {
-		t.Errorf("the verdict is %+v, want failed", v)
-	}
-	var text strings.Builder
-	if err := r.WriteVerdicts(&text); err == nil || !strings.Contains(text.String(), "FAILED") {
-		t.Errorf("the verdicts are accepted: %v\n%s", err, text.String())
-	}
-}
-
-// Only a limit that was missed in every run has failed.
-func TestRunsTogetherMeetTheLimits(t *testing.T) {
-	run := func(lost, notAcquired float64) *Scenario {
-		metrics := map[string]float64{"lost": lost, "not acquired": notAcquired}
-		return &Scenario{Name: "far-leases", Contenders: []*Contender{{Name: contender.Ours, Metrics: metrics}}}
-	}
-	for _, c := range []struct {
-		what   string
-		runs   []*Scenario
-		failed bool
-	}{
-		{"one run that misses a limit", []*Scenario{run(0, 1)}, true},
-		{"each limit missed once", []*Scenario{run(0, 1), run(1, 0)}, false},
-		{"each limit missed once, and both at last", []*Scenario{run(0, 1), run(1, 0), run(1, 1)}, false},
-		{"one limit missed in every run", []*Scenario{run(1, 1), run(1, 0), run(1, 0)}, true},
+		{"at the limit", absolute, Time, 2, nil, met},
+		{"above it", absolute, Time, 3, nil, missed},
+		{"above it by more than half", absolute, Time, 3.1, nil, failed},
+		{"a time on a slow machine", absolute, Time, 6, slowMachine, missed},
+		{"a ratio on a slow machine", absolute, Times, 6, slowMachine, failed},
+		{"above a limit of 0", none, Count, 1, nil, failed},
+		{"twice the other's", relative, Time, 10, one("b", Time, map[string]float64{etcd: 5}), met},
+		{"four times the other's", relative, Time, 20, one("b", Time, map[string]float64{etcd: 5}), failed},
+		{"the other has no result", relative, Time, 0, one("b", Time, nil), failed},
+		{"the other scenario was not run", relative, Time, 10, nil, notJudged},
 	} {
 		r := new(Report)
-		for _, s := range c.runs {
-			r.Add(s)
+		r.Add(one("a", c.unit, map[string]float64{ours: c.value}))
+		if c.other != nil {
+			r.Add(c.other)
 		}
-		if failed := r.Failed("far-leases"); failed != c.failed {
-			t.Errorf("%s: failed is %v, want %v", c.what, failed, c.failed)
+		if got, _ := r.judge(c.limit); got != c.want {
+			t.Errorf("%s: the verdict is %q, want %q", c.what, got, c.want)
 		}
-		if err := r.WriteVerdicts(io.Discard); (err != nil) != c.failed {
-			t.Errorf("%s: the verdicts end with %v, want an error: %v", c.what, err, c.failed)
-		}
-		if len(r.Scenarios) != 1 || r.Scenarios[0] != c.runs[len(c.runs)-1] {
-			t.Errorf("%s: the report does not have the last run only", c.what)
+	}
+}
+
+const published = "../../../docs/benchmarks"
+
+func TestPageShowsThePublishedResults(t *testing.T) {
+	r, err := Read(published + "/results.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	page, err := os.ReadFile(published + ".md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, part := range r.parts() {
+		if !strings.Contains(string(page), part) || strings.Contains(part, "no result") {
+			t.Errorf("the part %q of the page is stale or lacks a result:\n%s", name, part)
 		}
 	}
 }
@@ -158,6 +113,7 @@ func TestFormat(t *testing.T) {
 }
 
 func TestReplacePart(t *testing.T) {
+	const beginMark = "<!-- bench: locks -->"
 	page := "before\n" + beginMark + "\nold\n" + endMark + "\nafter\n"
 	got, err := replacePart(page, beginMark, "new")
 	if want := "before\n" + beginMark + "\n\nnew\n" + endMark + "\nafter\n"; got != want || err != nil {
@@ -197,56 +153,5 @@ func TestPageKeepsWhatWasNotMeasuredAgain(t *testing.T) {
 	next.Environment.Machine = "another"
 	if _, err := shown.replacedBy(next, []string{"a", "b"}); err == nil {
 		t.Error("results of two machines stand side by side")
-	}
-}
-
-func TestPageShowsTheReasonForAMissedLimit(t *testing.T) {
-	s := measured(&Scenario{Name: "pairs-64", Title: "pairs", Columns: []Column{{Head: "to the floor", Unit: Times}}}, map[string]float64{contender.Ours: 0.9})
-	r := &Report{Scenarios: []*Scenario{s}}
-	if page := r.markdown("dir", nil); !strings.Contains(page, "**missed**") || !strings.Contains(page, "not known yet") {
-		t.Errorf("the page does not ask for a reason:\n%s", page)
-	}
-	names := make(map[limitName]bool)
-	for _, l := range limits {
-		names[l.name()] = true
-	}
-	for name := range reasons {
-		if !names[name] {
-			t.Errorf("there is a reason for %v, which is no limit", name)
-		}
-	}
-}
-
-func TestElectionTableComparesWithEtcd(t *testing.T) {
-	r := new(Report)
-	for _, name := range []string{"elections-handover-3", "elections-handover-100"} {
-		r.Add(measured(&Scenario{Name: name, Columns: []Column{{Head: "p50", Unit: Time}}},
-			map[string]float64{contender.OursElection: 3 * ms, contender.OursFenced: 1 * ms, contender.Etcd: 2 * ms}))
-	}
-	want := "--- |\n| handover p50, 3 candidates | 3.0 ms | 1.0 ms | 2.0 ms | no result | ≤ 2.0 ms (1x etcd): **missed** |\n" +
-		"| handover p50, 100 candidates | 3.0 ms | 1.0 ms | 2.0 ms | no result | ≤ 3.0 ms (1.5x etcd): met |\n"
-	if got := r.electionTable(); !strings.HasSuffix(got, want) {
-		t.Errorf("the table is\n%s\nwant it to end with\n%s", got, want)
-	}
-}
-
-func TestPlotDrawsEveryContender(t *testing.T) {
-	s := measured(&Scenario{Name: "leases", Columns: []Column{{Head: "CPU to the floor", Unit: Times}}},
-		map[string]float64{contender.Floor: 1, contender.Ours: 4, contender.Redsync: 16})
-	s.Contenders = append(s.Contenders, &Contender{Name: contender.Redislock, Error: "exit status 1"})
-	r := &Report{Scenarios: []*Scenario{s}}
-	for _, p := range plots {
-		if p.file != "leases-cpu.svg" {
-			continue
-		}
-		svg := r.draw(p)
-		for _, want := range []string{`width="420.0"`, `width="105.0"`, ">16.0x<", ">failed<", ">go-redlock<"} {
-			if !strings.Contains(svg, want) {
-				t.Errorf("the plot lacks %s:\n%s", want, svg)
-			}
-		}
-	}
-	if svg := new(Report).draw(plots[0]); svg != "" {
-		t.Errorf("a plot of nothing is %s", svg)
 	}
 }

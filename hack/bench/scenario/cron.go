@@ -12,10 +12,7 @@ import (
 func cronScenarios() (all []*Scenario) {
 	for _, jobs := range []int{1000, 10_000} {
 		all = append(all, &Scenario{
-			Name: fmt.Sprint("cron-", jobs), Title: fmt.Sprintf("%d cron jobs on one tick", jobs),
-			About: "Three replicas of cronjob in one process, each with its own client. CPU is theirs for the whole tick. " +
-				"Idle commands are those of 2 s after it.",
-			Contenders: []string{contender.Ours}, FullRounds: 3,
+			Name: fmt.Sprint("cron-", jobs), Contenders: []string{contender.Ours}, FullRounds: 3,
 			Task: func(Size) measure.Task {
 				return measure.Task{Kind: "cron", Count: jobs, Patience: 4*time.Second + time.Duration(jobs)*time.Millisecond, Idle: 2 * time.Second}
 			},

@@ -22,6 +22,9 @@ var stores = map[string]servers.StoreKind{
 // electionDefaults are those of election.Config and of Kubernetes' own controllers.
 var electionDefaults = contender.Settings{TTL: 15 * time.Second, Renew: 2 * time.Second}
 
+// slow is the round trip to another zone, or to a busy server.
+const slow = 10 * time.Millisecond
+
 // kubeLeases leaves an API server on two cores room to renew all in time.
 const kubeLeases = 500
 
@@ -46,10 +49,8 @@ func leading(full, short time.Duration) func(Size) measure.Task {
 
 func electionScenarios() []*Scenario {
 	all := []*Scenario{{
-		Name: "elections-led", Title: "10 000 elections in one process",
-		About: fmt.Sprintf("One candidate for each; client-go leads only %d. CPU is measured for 12 s after all terms have begun. "+
-			"Memory and goroutines are per election, with the caller's goroutine.", kubeLeases),
-		Contenders: contender.Candidates, Stores: stores, Floor: contender.OursFenced, FullRounds: 2,
+		// The process is the only candidate in each election. Memory includes the goroutine of the caller.
+		Name: "elections-led", Contenders: contender.Candidates, Stores: stores, Floor: contender.OursFenced, FullRounds: 2,
 		Task: leading(12*time.Second, 4*time.Second), Fewer: map[string]int{contender.KubeLease: kubeLeases},
 		Columns: slices.Concat([]report.Column{
 			{Head: "elections", Key: "elections", How: report.Median, Unit: report.Count},
@@ -59,10 +60,8 @@ func electionScenarios() []*Scenario {
 	}}
 	for _, candidates := range []int{3, 100} {
 		all = append(all, &Scenario{
-			Name: fmt.Sprint("elections-handover-", candidates), Title: fmt.Sprintf("handover between %d candidates", candidates),
-			About: "The time from the end of a leader's work to the start of the next one's. Each candidate has its own client, " +
-				"and its own Manager or session, and leads for 20 ms. A round ends after 150 handovers or 6 s.",
-			Contenders: contender.Candidates, Stores: stores, Rivals: []string{contender.Etcd}, FullRounds: 2,
+			Name:       fmt.Sprint("elections-handover-", candidates),
+			Contenders: contender.Candidates, Stores: stores, FullRounds: 2,
 			Task: func(s Size) measure.Task {
 				return measure.Task{
 					Kind: "succession", Count: candidates, Hold: 20 * time.Millisecond, Repeat: pick(s, 150, 75), Window: 6 * time.Second,
@@ -76,8 +75,8 @@ func electionScenarios() []*Scenario {
 		})
 	}
 	return append(all, &Scenario{
-		Name: "lock-delay", Title: "the cost of the lock delay",
-		About:      "Fenced leases with and without the lock delay of elections, on a Redis that syncs every write. Handovers are between 3 Managers.",
+		// Plain fenced leases with and without the lock delay. Many short rounds, because the difference is small.
+		Name:       "lock-delay",
 		Contenders: []string{contender.OursFenced, contender.OursDelayed}, Stores: stores, Floor: contender.OursFenced, FullRounds: 41,
 		Task: func(s Size) measure.Task {
 			return measure.Task{Kind: "renewals", Count: 3, Hold: 20 * time.Millisecond, Repeat: pick(s, 20, 100), Window: 6 * time.Second, Settings: electionDefaults}
@@ -89,9 +88,8 @@ func electionScenarios() []*Scenario {
 			{Head: "renewal to plain", Key: "renewal", How: report.Ratio, Unit: report.Times},
 		},
 	}, &Scenario{
-		Name: "slow-elections", Title: "a round trip of 10 ms, 10 000 elections",
-		About:      "As \"10 000 elections in one process\", for a minute, and without persistence.",
-		Contenders: []string{contender.OursElection}, RoundTrip: slow, FullRounds: 1,
-		Task: leading(time.Minute, 16*time.Second), Columns: leadingCosts,
+		Name: "slow-elections", Contenders: []string{contender.OursElection}, FullRounds: 1,
+		Stores: map[string]servers.StoreKind{contender.OursElection: servers.DistantRedis(slow)},
+		Task:   leading(time.Minute, 16*time.Second), Columns: leadingCosts,
 	})
 }

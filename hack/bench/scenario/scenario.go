@@ -4,9 +4,7 @@ package scenario
 import (
 	"regexp"
 	"slices"
-	"time"
 
-	"github.com/ndyakov/go-redlock/hack/bench/contender"
 	"github.com/ndyakov/go-redlock/hack/bench/measure"
 	"github.com/ndyakov/go-redlock/hack/bench/report"
 	"github.com/ndyakov/go-redlock/hack/bench/servers"
@@ -15,27 +13,20 @@ import (
 // Scenario is one benchmark.
 type Scenario struct {
 	Name       string
-	Title      string
-	About      string // how it is measured
 	Contenders []string
-	Nodes      int                           // redis-servers; one if it is 0
-	Replicated bool                          // each has a replica
-	Fault      func() (*servers.Node, error) // one more node, which is out of order
-	RoundTrip  time.Duration                 // between the contender and every server
 	Task       func(Size) measure.Task
 	Columns    []report.Column
-	Floor      string         // the base of ratios, if it is not contender.Floor
+	Floor      string         // the base of ratios
 	Fewer      map[string]int // the Count of contenders that cannot bear the task's
 
-	// Stores replaces Nodes by servers that run for one round of one contender, because even an idle API server would disturb the
-	// others. It does not go with Turns.
+	// Stores has the servers of the contenders that do not use a servers.PlainRedis. They run for one round of one contender,
+	// because even an idle API server would disturb the others.
 	Stores map[string]servers.StoreKind
 
-	// Turns lets the contenders take many short turns in processes that keep running, so that other load on the machine affects
-	// all equally. Otherwise each round starts anew, FullRounds times in a full run and once in a short one.
+	// Turns lets the contenders take many short turns on one Redis, in processes that keep running, so that other load on the machine
+	// affects all equally. Otherwise each round starts anew, FullRounds times in a full run and once in a short one.
 	Turns      bool
 	FullRounds int
-	Rivals     []string // the peers that a limit compares with: the short run has them, too
 }
 
 // FullTurns is the Turns of a full run. With fewer or more, the other scenarios have fewer or more rounds too.
@@ -67,21 +58,11 @@ func (s *Scenario) rounds(size Size) int {
 // Chosen returns the contenders of a run.
 func (s *Scenario) Chosen(size Size) []string {
 	return slices.DeleteFunc(slices.Clone(s.Contenders), func(name string) bool {
-		if size.Only != nil {
-			return !size.Only.MatchString(name)
-		}
-		return size.Short && slices.Contains(contender.Peers, name) && !slices.Contains(s.Rivals, name)
+		return size.Only != nil && !size.Only.MatchString(name)
 	})
 }
 
 // All returns the scenarios in the order in which they are run and reported.
 func All() []*Scenario {
-	var all []*Scenario
-	all = append(all, pairScenarios()...)
-	all = append(all, redlockScenarios()...)
-	all = append(all, waitScenarios()...)
-	all = append(all, manyScenarios()...)
-	all = append(all, electionScenarios()...)
-	all = append(all, cronScenarios()...)
-	return append(all, replicaScenarios()...)
+	return slices.Concat(lockScenarios(), electionScenarios(), cronScenarios())
 }

@@ -2,72 +2,41 @@ package servers
 
 import (
 	"context"
-	"fmt"
-	"io"
 	"net"
 	"sync"
-	"syscall"
 	"time"
 )
 
-// Link is a connection to a node with a delay. It is a separate process, so that its CPU time is not the contender's.
-type Link struct {
-	Addr   string
-	keeper *keeper
-}
-
-// StartLink returns a link to the node at addr with the given round trip.
-func StartLink(addr string, roundTrip time.Duration) (*Link, error) {
-	k, line, err := startKeeper("link", addr, roundTrip.String())
-	if err != nil {
-		return nil, fmt.Errorf("the link to %s did not start: %w", addr, err)
-	}
-	return &Link{Addr: line, keeper: k}, nil
-}
-
-// Freeze stops all traffic. Connections stay open.
-func (l *Link) Freeze() error {
-	p := l.keeper.cmd.Process
-	if err := p.Signal(syscall.SIGSTOP); err != nil {
-		return err
-	}
-	_, err := syscall.Wait4(p.Pid, nil, syscall.WUNTRACED, nil) // its threads stop a moment after the signal
-	return err
-}
-
-// Thaw ends Freeze.
-func (l *Link) Thaw() error { return l.keeper.cmd.Process.Signal(syscall.SIGCONT) }
-
-// Close ends the link.
-func (l *Link) Close() { l.keeper.end() }
-
-// ServeLink is the main function of a link's process. It writes its address, and forwards traffic until in ends.
-func ServeLink(in io.Reader, out io.Writer, target, roundTrip string) error {
-	d, err := time.ParseDuration(roundTrip)
-	if err != nil {
-		return err
-	}
-	l, err := net.Listen("tcp", loopback+":0")
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	go func() {
-		_, _ = io.Copy(io.Discard, in)
-		cancel()
-		_ = l.Close()
-	}()
-	if _, err := fmt.Fprintln(out, l.Addr()); err != nil {
-		return err
-	}
-	var carrying sync.WaitGroup
-	defer carrying.Wait()
-	for {
-		client, err := l.Accept()
-		if err != nil {
-			return nil
+// DistantRedis is a PlainRedis behind a link that delays every byte by half of the round trip. The link runs in this process, so
+// that its CPU time is not the contender's.
+func DistantRedis(roundTrip time.Duration) StoreKind {
+	return func(ctx context.Context, s *Store) error {
+		if err := PlainRedis(ctx, s); err != nil {
+			return err
 		}
-		carrying.Go(func() { carry(ctx, client, target, d) })
+		l, err := net.Listen("tcp", loopback+":0")
+		if err != nil {
+			return err
+		}
+		target := s.Addr
+		ctx, cancel := context.WithCancel(ctx)
+		var carrying sync.WaitGroup
+		carrying.Go(func() {
+			for {
+				client, err := l.Accept()
+				if err != nil {
+					return
+				}
+				carrying.Go(func() { carry(ctx, client, target, roundTrip) })
+			}
+		})
+		s.Addr = l.Addr().String()
+		s.closes = append(s.closes, func() {
+			cancel()
+			_ = l.Close()
+			carrying.Wait()
+		})
+		return nil
 	}
 }
 

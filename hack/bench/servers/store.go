@@ -1,3 +1,4 @@
+// Package servers starts Redis, etcd and kube-apiserver on the loopback interface. They end with the process that started them.
 package servers
 
 import (
@@ -13,18 +14,17 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/redis/go-redis/v9"
 	"k8s.io/client-go/util/cert"
 	"k8s.io/client-go/util/keyutil"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/port"
 )
 
-// storeTimeout lets an API server start on a busy machine.
-const storeTimeout = 2 * time.Minute
+const loopback = "127.0.0.1"
 
-// Store has the servers behind an election. They sync every write to a temporary folder.
+// Store has the servers of a contender. Their data is in a temporary folder.
 type Store struct {
 	Addr          string
 	Token, CAFile string // of an API server
@@ -59,13 +59,28 @@ func (s *Store) Close() {
 	}
 }
 
-// SyncedRedis is one redis-server.
+// PlainRedis is one redis-server without persistence.
+func PlainRedis(ctx context.Context, s *Store) error { return s.runRedis(ctx, "--appendonly", "no") }
+
+// SyncedRedis is one redis-server that syncs every write, as etcd does.
 func SyncedRedis(ctx context.Context, s *Store) error {
-	r, err := StartRedis(ctx, "--dir", s.dir, "--appendonly", "yes", "--appendfsync", "always")
-	if err == nil {
-		s.Addr, s.PIDs, s.closes = r.Addr, []int{r.pid}, append(s.closes, func() { _ = r.Close() })
+	return s.runRedis(ctx, "--appendonly", "yes", "--appendfsync", "always")
+}
+
+func (s *Store) runRedis(ctx context.Context, persistence ...string) error {
+	if err := s.reserveAddr(); err != nil {
+		return err
 	}
-	return err
+	_, port, _ := net.SplitHostPort(s.Addr)
+	args := []string{"--bind", loopback, "--port", port, "--save", "", "--dir", s.dir, "--maxclients", "10000", "--loglevel", "warning"}
+	return s.keep(ctx, "redis-server", append(args, persistence...), func(ctx context.Context) error {
+		conn, err := net.Dial("tcp", s.Addr) // the client would wait long between its tries
+		if err != nil {
+			return err
+		}
+		client := redis.NewClient(&redis.Options{Addr: s.Addr})
+		return errors.Join(conn.Close(), client.Ping(ctx).Err(), client.Close())
+	})
 }
 
 // Etcd is a cluster of one member.
@@ -127,15 +142,25 @@ func (s *Store) run(ctx context.Context, program string, probes []string, args .
 	}
 	line, _, _ := strings.Cut(string(out), "\n")
 	s.Versions = append(s.Versions, program+" "+line[strings.LastIndex(line, " ")+1:])
-	k, pid, err := keep(binary, args...)
-	if err != nil {
-		return err
-	}
-	s.PIDs, s.closes = append(s.PIDs, pid), append(s.closes, k.end)
-	for _, url := range probes {
-		if err := k.await(ctx, storeTimeout, func(ctx context.Context) error { return s.probe(ctx, url) }); err != nil {
-			return fmt.Errorf("start %s: %w", program, err)
+	return s.keep(ctx, binary, args, func(ctx context.Context) error {
+		for _, url := range probes {
+			if err := s.probe(ctx, url); err != nil {
+				return err
+			}
 		}
+		return nil
+	})
+}
+
+// keep starts a server that ends with the Store, and waits until it is ready.
+func (s *Store) keep(ctx context.Context, binary string, args []string, ready func(context.Context) error) error {
+	k, err := startKeeper(binary, args...)
+	if err == nil {
+		s.PIDs, s.closes = append(s.PIDs, k.pid), append(s.closes, k.end)
+		err = k.await(ctx, ready)
+	}
+	if err != nil {
+		return fmt.Errorf("start %s: %w", binary, err)
 	}
 	return nil
 }

@@ -1,0 +1,86 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ndyakov/go-redlock/hack/bench/contender"
+)
+
+// row is a row of a table on the page. Where the table has a column for each contender, the figure names none.
+type row struct {
+	label string
+	figure
+}
+
+var electionRows = []row{
+	{"handover, 3 candidates", figure{scenario: "elections-handover-3", metric: "p50"}},
+	{"handover, 100 candidates", figure{scenario: "elections-handover-100", metric: "p50"}},
+	{"elections led by one process", figure{scenario: "elections-led", metric: "elections"}},
+	{"all have begun after", figure{scenario: "elections-led", metric: "all begun after"}},
+	{"CPU of that process, per second", figure{scenario: "elections-led", metric: "CPU per second"}},
+	{"CPU of the servers, per second", figure{scenario: "elections-led", metric: "servers' CPU per second"}},
+	{"memory for each election", figure{scenario: "elections-led", metric: "memory"}},
+	{"terms lost", figure{scenario: "elections-led", metric: "lost"}},
+}
+
+var lockRows = []row{
+	{"lock and unlock", figure{scenario: "pairs-1", metric: "time"}},
+	{"the same, to hand-written commands", figure{scenario: "pairs-1", metric: "to the floor"}},
+	{"the same in 64 goroutines", figure{scenario: "pairs-64", metric: "to the floor"}},
+	{"bytes allocated for lock and unlock", figure{scenario: "pairs-1", metric: "bytes"}},
+	{"handover, 10 waiters", figure{scenario: "handover-10", metric: "p50"}},
+	{"commands of a waiter, per second", figure{scenario: "handover-10", metric: "idle commands"}},
+}
+
+var ownRows = []row{
+	{"handover with the lock delay, to one without", figure{"lock-delay", contender.OursDelayed, "handover to plain"}},
+	{"renewal with the lock delay, to one without", figure{"lock-delay", contender.OursDelayed, "renewal to plain"}},
+	{"terms lost of 10 000 in a minute, with a round trip of 10 ms", figure{"slow-elections", contender.OursElection, "lost"}},
+	{"1000 jobs on one tick have all started after", figure{"cron-1000", contender.Ours, "all started after"}},
+	{"10 000 jobs on one tick have all started after", figure{"cron-10000", contender.Ours, "all started after"}},
+}
+
+// parts returns the generated parts of the page, by the names in their marks.
+func (r *Report) parts() map[string]string {
+	return map[string]string{
+		"elections": r.table(electionRows, contender.Candidates),
+		"locks":     r.table(lockRows, contender.Libraries),
+		"own":       r.table(ownRows, []string{contender.Ours}),
+		"runs":      r.runs(),
+	}
+}
+
+func (r *Report) table(rows []row, contenders []string) string {
+	text := line("", contenders...) + line("---", slices.Repeat([]string{"---:"}, len(contenders))...)
+	for _, row := range rows {
+		var cells []string
+		for _, name := range contenders {
+			cells = append(cells, r.format(figure{row.scenario, cmp.Or(row.contender, name), row.metric}))
+		}
+		text += line(row.label, cells...)
+	}
+	return text
+}
+
+// runs says where and when each scenario was measured.
+func (r *Report) runs() string {
+	var versions, servers []string
+	for _, v := range r.Environment.Versions {
+		versions = append(versions, v.Name+" "+v.Version)
+	}
+	table := line("scenario", "date", "rounds", "load average before") + line("---", "---", "---:", "---:")
+	for _, s := range r.Scenarios {
+		servers = append(servers, s.Servers...)
+		table += line("`"+s.Name+"`", s.Date, fmt.Sprint(s.Rounds), s.Load)
+	}
+	slices.Sort(servers)
+	versions = append(versions, slices.Compact(servers)...)
+	return fmt.Sprintf("Machine: %s, %d cores. Versions: %s.\n\n%s", r.Environment.Machine, r.Environment.CPUs, strings.Join(versions, ", "), table)
+}
+
+func line(first string, rest ...string) string {
+	return "| " + first + " | " + strings.Join(rest, " | ") + " |\n"
+}
