@@ -3,13 +3,13 @@ package redlock
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/wire"
+	"github.com/ndyakov/go-redlock/redlock/internal/members"
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
@@ -70,32 +70,31 @@ func (s *Membership) Announce(ctx context.Context, metadata string, ttl time.Dur
 	if alert {
 		channel = wire.ReleaseChannel(s.group)
 	}
-	t := newMemberTally(len(s.m.peers))
 	keys, number, ms := []any{s.group}, s.number.Add(1), wire.Milliseconds(ttl)
 	ph := s.m.broadcast(ctx, func(_ *peer, c *transport.Command) {
 		c.CallScript(wire.Announce, keys, s.id, number, ms, metadata, channel)
 		c.Retryable = true
 	})
+	v := &ph.votes
+	tally := members.NewTally(&v.Votes)
 	err := ph.collect(ctx, s.m.cfg.OperationTimeout, func(a answer) bool {
 		listed, err := parseMembers(a)
-		return t.count(a.node, listed, err)
+		return tally.Count(a.node, listed, err)
 	})
 	if err != nil {
 		return nil, failed("announce", s.group, err)
 	}
-	if t.Close(ph.unanswered) != quorum.Granted {
-		return nil, t.error("announce", s.group, ErrInconclusive)
+	if v.Close(ph.unanswered) != quorum.Granted {
+		return nil, v.error("announce", s.group, ErrInconclusive)
 	}
-	return t.members(), nil
+	var all []Member
+	for _, l := range tally.Members() {
+		all = append(all, Member{ID: l.ID, Metadata: l.Metadata, TTL: l.TTL})
+	}
+	return all, nil
 }
 
-// listing is the entry of a member on one node.
-type listing struct {
-	Member
-	number uint64
-}
-
-func parseMembers(a answer) ([]listing, error) {
+func parseMembers(a answer) ([]members.Listing, error) {
 	if a.err != nil {
 		return nil, a.err
 	}
@@ -103,7 +102,7 @@ func parseMembers(a answer) ([]listing, error) {
 	if !ok || len(values)%4 != 0 {
 		return nil, errUnexpectedReply
 	}
-	var all []listing
+	var all []members.Listing
 	for v := range slices.Chunk(values, 4) {
 		id, _ := v[0].(string)
 		text, _ := v[1].(string)
@@ -113,57 +112,7 @@ func parseMembers(a answer) ([]listing, error) {
 		if err != nil {
 			return nil, errUnexpectedReply
 		}
-		all = append(all, listing{Member{id, metadata, wire.TTL(ms)}, number})
+		all = append(all, members.Listing{ID: id, Number: number, Metadata: metadata, TTL: wire.TTL(ms)})
 	}
 	return all, nil
-}
-
-// memberTally combines the lists of all nodes. It includes a member if a majority of the nodes lists it, with its latest
-// announcement on any node.
-type memberTally struct {
-	*votes
-	latest map[string]listing // by ID
-	listed map[string]int     // on how many nodes
-}
-
-func newMemberTally(nodes int) *memberTally {
-	return &memberTally{newVotes(nodes), make(map[string]listing), make(map[string]int)}
-}
-
-// count adds the list of one node, and reports whether the answers of the other nodes cannot change the result.
-func (t *memberTally) count(node int, list []listing, err error) (enough bool) {
-	for _, l := range list {
-		t.listed[l.ID]++
-		if known, ok := t.latest[l.ID]; !ok || l.number > known.number {
-			t.latest[l.ID] = l
-		}
-	}
-	switch t.votes.Count(node, true, err) {
-	case quorum.Undecided:
-		return false
-	case quorum.Granted:
-		return t.isSettled()
-	default:
-		return true
-	}
-}
-
-// isSettled reports whether the answers so far decide for every member whether a majority lists it.
-func (t *memberTally) isSettled() bool {
-	majority := quorum.Of(t.Size)
-	for _, n := range t.listed {
-		if n < majority && n+t.Pending() >= majority {
-			return false
-		}
-	}
-	return true
-}
-
-func (t *memberTally) members() (members []Member) {
-	for _, id := range slices.Sorted(maps.Keys(t.latest)) {
-		if t.listed[id] >= quorum.Of(t.Size) {
-			members = append(members, t.latest[id].Member)
-		}
-	}
-	return members
 }

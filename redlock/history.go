@@ -1,15 +1,14 @@
 package redlock
 
 import (
-	"cmp"
 	"context"
 	"math/rand/v2"
-	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/wire"
+	"github.com/ndyakov/go-redlock/redlock/internal/history"
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
@@ -113,41 +112,13 @@ func (m *Manager) History(ctx context.Context, key, counterKey string) ([]Term, 
 	if v.Close(ph.unanswered) != quorum.Granted {
 		return nil, v.error("read", key, ErrInconclusive)
 	}
-	return mergeHistories(lists, m.Quorum()-len(m.peers)+len(lists), now.Add(-wire.TimerKeep)), nil
-}
-
-// mergeHistories combines the entries of the nodes. One without its holder's end needs so many nodes: otherwise it was an attempt.
-func mergeHistories(lists [][]wire.Entry, needed int, oldest time.Time) []Term {
-	certainty := func(e wire.Entry) int { // a node that has lost the lease may be wrong about its end
-		return cmp.Or(map[EndReason]int{EndGone: 1, "": 2, EndExpired: 3}[EndReason(e.Reason)], 4)
-	}
-	byID := make(map[string][]wire.Entry)
-	for _, e := range slices.Concat(lists...) {
-		byID[e.ID] = append(byID[e.ID], e)
-	}
-	terms, counted := []Term{}, true
-	for _, copies := range byID {
-		e := slices.MaxFunc(copies, func(a, b wire.Entry) int {
-			return cmp.Or(cmp.Compare(certainty(a), certainty(b)), cmp.Compare(a.Fence, b.Fence), cmp.Compare(a.End, b.End))
-		})
+	terms := []Term{}
+	for _, e := range history.Merge(lists, m.Quorum()-len(m.peers)+len(lists), now.Add(-wire.TimerKeep).UnixMilli()) {
 		t := Term{Epoch: e.Fence, Identity: e.Identity, Start: time.UnixMilli(e.Start), Reason: EndReason(e.Reason)}
 		if e.Reason != "" {
-			t.End = time.UnixMilli(max(e.End, e.Start))
+			t.End = time.UnixMilli(e.End)
 		}
-		if (len(copies) >= needed || certainty(e) == 4) && (t.End.IsZero() || t.End.After(oldest)) {
-			terms, counted = append(terms, t), counted && t.Epoch != 0
-		}
+		terms = append(terms, t)
 	}
-	slices.SortFunc(terms, func(a, b Term) int {
-		if counted && a.Epoch != b.Epoch {
-			return cmp.Compare(a.Epoch, b.Epoch)
-		}
-		return a.Start.Compare(b.Start)
-	})
-	for i := range len(terms) - 1 {
-		if t := &terms[i]; t.End.IsZero() { // Redis has lost its end
-			t.End, t.Reason = terms[i+1].Start, EndGone
-		}
-	}
-	return terms
+	return terms, nil
 }
