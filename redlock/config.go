@@ -38,7 +38,7 @@ type Config struct {
 	//
 	// It costs another round trip to the nodes that grant the lease, and scripts must be allowed to call INFO there. It
 	// detects a restart, but not a FLUSHALL or a failover to a replica. All contenders must use the same TTL, and Extend
-	// must not use a longer one. It does not restore counters: see WithQuorumFencing.
+	// renews for that TTL at most. It does not restore counters: see WithQuorumFencing.
 	//
 	// Default: off. Nodes that keep what they acknowledge (appendfsync always) do not need it.
 	RestartGuard bool

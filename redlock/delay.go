@@ -17,9 +17,11 @@ import (
 // ended, or that holder has called Unlock: so call Unlock also after a loss, when the work has stopped. Meanwhile Lock waits, and
 // TryLock fails: see DelayOf. Elections use this option.
 //
-// All contenders need it, each with one Witness for all its Locks, and Extend must not use a longer TTL than the Lock. It keeps
-// two more keys in Redis, which end in ":term" and ":timer" instead of ":lease", and the first one is never deleted. On a Cluster
-// the key needs a hash tag. See Config.Volatile for a Redis that may lose these keys while no Witness is left.
+// All contenders need it, each with one Witness for all its Locks. A delay lasts for one TTL, so Extend renews for the TTL of the
+// Lock at most. See Config.Volatile for a Redis that may lose everything while no Witness is left.
+//
+// It keeps two more keys in Redis: the key of the Lock plus ":term", which is never deleted, and plus ":timer". An ending ":lease"
+// is dropped first. So the Locks "x" and "x:lease" share these keys, and block each other. On a Cluster the key needs a hash tag.
 func WithLockDelay(w *Witness) LockOption {
 	return func(o *lockOptions) { o.witness = w }
 }
@@ -73,31 +75,20 @@ func (l *lease) prepareRenewal(c *transport.Command, ms wire.Arg) {
 		return
 	}
 	c.CallScript(wire.Renew, []wire.Arg{l.keyArg, l.witness.keys[wire.TimerKey]}, l.tokenArg, ms)
-	c.Again = renewWithoutTimer
+	c.Again = l.renewWithoutTimer
 }
 
 // renewWithoutTimer repeats a renewal that has failed because of the timer's key.
-func renewWithoutTimer(c *transport.Command, _ wire.Reply, err error) bool {
+func (l *lease) renewWithoutTimer(c *transport.Command, _ wire.Reply, err error) bool {
 	if err == nil {
 		return false
 	}
-	l := c.Handler.(*renewAttempt).t.lease
 	if !transport.IsSlotMoving(err) && !l.witness.noteForbidden(c.Node, witness.WithRecord, err) {
 		return false
 	}
 	c.Again = nil
 	c.CallScript(wire.Renew, []wire.Arg{l.keyArg}, c.ScriptArgs()...)
 	return true
-}
-
-// afterLoss returns the function that releases what is left of a lease that was lost for this reason. With a lock delay a lease
-// that is gone is left to Unlock, which says that the work has stopped. The caller holds Lock.mu.
-func (t *term) afterLoss(why *QuorumError) (release func()) {
-	if t.lease.witness != nil && why.Gone() {
-		return func() {}
-	}
-	t.until = boottime.Instant{} // others may begin at once
-	return func() { t.l.m.undo(t.l.m.ctx, t.lease) }
 }
 
 // endDelays ends the lock delays that the release u of t has found. While t would still be valid, no other term can be, so they

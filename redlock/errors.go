@@ -44,7 +44,7 @@ var (
 // QuorumError reports an operation that succeeded on fewer nodes than required, or a release that did not reach every node.
 // Depending on the operation, it unwraps to
 //   - ErrNotAcquired for an acquisition;
-//   - ErrLockLost for a renewal, a release or SetMetadata if the lease is lost;
+//   - ErrLockLost for a renewal, a release, SetMetadata, Store or Supersede if the lease is lost;
 //   - ErrInconclusive for all others, if too few nodes answered, and for a release if it is unknown whether the lease was lost;
 //   - nothing for a release that a majority confirmed.
 type QuorumError struct {
@@ -92,11 +92,14 @@ func (e *QuorumError) hasSilentNode() bool {
 	return false
 }
 
-// Gone reports whether a renewal, a release or SetMetadata failed because a majority of the nodes no longer has the lease: it was
-// deleted, or the nodes lost their data. Otherwise too few nodes answered.
+// Gone reports whether a call of the holder, such as a renewal or a release, failed because a majority of the nodes no longer has the
+// lease: it was deleted, or the nodes lost their data. Otherwise too few nodes answered.
 func (e *QuorumError) Gone() bool {
-	return (e.Operation == "extend" || e.Operation == "release" || e.Operation == opSetMetadata) && e.refused > e.nodes-e.Required
+	ofHolder := slices.Contains([]string{"extend", "release", opSetMetadata, opStore, opSupersede}, e.Operation)
+	return ofHolder && e.refused > e.nodes-e.Required
 }
+
+const opSetMetadata, opStore, opSupersede = "set metadata", "store", "supersede"
 
 func (e *QuorumError) Error() string {
 	var b strings.Builder

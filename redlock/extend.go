@@ -12,6 +12,9 @@ import (
 // Extend renews the lease once, with a TTL of ttl from now. The TTL of the lock stays as it was for later renewals.
 // Extend never creates a lease that a majority no longer has.
 //
+// WithLockDelay and Config.RestartGuard wait for one TTL of the Lock after a loss of data. With either, a longer ttl counts as that
+// TTL, so that the lease cannot outlast the wait. ValidUntil has the result.
+//
 // It returns nil when a majority has renewed the lease for ttl at least. Otherwise the error is
 //   - ErrNotHeld if there is no lease;
 //   - ErrLockLost, mostly in a *QuorumError, if the lease is lost. It is also lost if too few nodes answer, unless
@@ -32,6 +35,9 @@ func (l *Lock) Extend(ctx context.Context, ttl time.Duration) error {
 	t, s := l.current()
 	if s != held {
 		return failed("extend", l.key, s.cause())
+	}
+	if l.opts.witness != nil || l.m.cfg.RestartGuard {
+		ttl = min(ttl, l.opts.expiry)
 	}
 	done := make(chan struct{})
 	r := &renewal{ttl: ttl, retryFor: l.opts.renewDeadline, done: done}

@@ -6,11 +6,8 @@ import (
 	"strconv"
 
 	"github.com/ndyakov/go-redlock/internal/wire"
-	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
-
-const opSetMetadata = "set metadata"
 
 // SetMetadata replaces the metadata of the lease that this Lock holds. The fencing token and the TTL stay the same. metadata may
 // have up to MaxMetadata bytes. The next lease begins with the metadata of WithMetadata again.
@@ -28,10 +25,9 @@ func (l *Lock) SetMetadata(ctx context.Context, metadata string) error {
 		return invalid("metadata", fmt.Sprintf("%d bytes", len(metadata)), fmt.Sprintf(
 			"at most %d bytes are stored with a lease", MaxMetadata))
 	}
-	if err := l.m.beginOperation(ctx); err != nil {
+	if err := l.m.checkReady(ctx); err != nil {
 		return failed(opSetMetadata, l.key, err)
 	}
-	defer l.m.endOperation()
 	t, s := l.current()
 	if s != held {
 		return failed(opSetMetadata, l.key, s.cause())
@@ -41,29 +37,9 @@ func (l *Lock) SetMetadata(ctx context.Context, metadata string) error {
 	fence, revision := strconv.FormatUint(t.fence, 10), strconv.FormatUint(t.metadata.revision, 10)
 	l.mu.Unlock()
 
-	ph := l.m.broadcast(ctx, func(_ *peer, c *transport.Command) {
-		c.CallScript(wire.Metadata, []any{l.keyArg}, t.lease.tokenArg, fence, revision, metadata, l.channelArg)
+	return t.ask(ctx, opSetMetadata, l.key, func(_ *peer, c *transport.Command) {
+		c.CallScript(wire.Metadata, []wire.Arg{l.keyArg}, t.lease.tokenArg, fence, revision, metadata, l.channelArg)
 	})
-	v, err := ph.collectVotes(ctx)
-	if err != nil {
-		return failed(opSetMetadata, l.key, err)
-	}
-	switch v.Verdict() {
-	case quorum.Granted:
-		return nil
-	case quorum.Refused:
-		why := v.error(opSetMetadata, l.key, ErrLockLost)
-		l.mu.Lock()
-		ended, release := t.end(lost, why), t.afterLoss(why)
-		l.mu.Unlock()
-		if ended {
-			release()
-			l.logLoss("Lease lost: it was gone when its metadata was set", "reason", why.Error())
-		}
-		return why
-	default:
-		return v.error(opSetMetadata, l.key, ErrInconclusive)
-	}
 }
 
 // replacedMetadata is metadata that was set after the acquisition. Because of the revision, a late command does not replace newer

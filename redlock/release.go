@@ -50,9 +50,9 @@ func (l *Lock) UnlockAfter(ctx context.Context, d time.Duration) error {
 	if s != held {
 		return failed("release", l.key, s.cause())
 	}
-	err := l.m.ask(context.WithoutCancel(ctx), "release", l.key, ErrLockLost, func(_ *peer, c *transport.Command) {
+	err := t.ask(context.WithoutCancel(ctx), "release", l.key, func(_ *peer, c *transport.Command) {
 		t.lease.prepareRenewal(c, wire.Milliseconds(d))
-		c.Again, c.Retryable = nil, true
+		c.Retryable = true
 	})
 	l.reporter.released(t, was, err)
 	return err

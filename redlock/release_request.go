@@ -48,7 +48,8 @@ func (m *Manager) RequestHandover(ctx context.Context, key, successor string) er
 	if recordKey, _, _ := wire.DelayKeys(key); successor != "" {
 		keys = append(keys, recordKey)
 	}
-	return m.ask(ctx, opRequestRelease, key, ErrNotHeld, func(_ *peer, c *transport.Command) {
+	refused := func(*votes) error { return failed(opRequestRelease, key, ErrNotHeld) }
+	return m.ask(ctx, opRequestRelease, key, refused, func(_ *peer, c *transport.Command) {
 		c.CallScript(wire.Request, keys, s.leadingToken, successor)
 	})
 }
@@ -100,17 +101,16 @@ func (t *term) noteReleaseRequest() {
 
 // Supersede is for a holder that finds a higher fencing token in its resource, such as one restored from a backup. If Redis
 // confirms that this Lock still has the lease, the next lease gets a token above that one, and ReleaseRequested is closed.
-// Otherwise the error is ErrLockLost, ErrNotHeld or ErrInconclusive.
+// Otherwise the error is ErrNotHeld, ErrInconclusive, or ErrLockLost: a lease that is found gone ends.
 func (l *Lock) Supersede(ctx context.Context, token uint64) error {
-	const op = "supersede"
 	if l.opts.counterKey == "" {
 		return invalid("the counter", `""`, "Supersede needs WithFencingToken or WithQuorumFencing")
 	}
 	t, s := l.current()
 	if s != held {
-		return failed(op, l.key, s.cause())
+		return failed(opSupersede, l.key, s.cause())
 	}
-	err := l.m.ask(ctx, op, l.key, ErrLockLost, func(_ *peer, c *transport.Command) {
+	err := t.ask(ctx, opSupersede, l.key, func(_ *peer, c *transport.Command) {
 		c.CallScript(wire.Supersede, []wire.Arg{l.keyArg, l.opts.counterKey}, t.lease.tokenArg, token)
 	})
 	if err == nil {

@@ -202,15 +202,11 @@ func (l *Lock) loseByRenewal(t *term, r *renewal) (then func()) {
 	if r.attempt != nil {
 		r.votes, r.attempt = &r.attempt.votes, nil
 	}
-	why := r.votes.error("extend", l.key, ErrLockLost)
-	t.end(lost, why)
-	release := t.afterLoss(why)
-	return func() {
-		release()
-		if r.automatic {
-			l.logLoss("Lease lost: it could not be renewed", "reason", why.Error())
-		}
+	message := "" // Extend returns the error
+	if r.automatic {
+		message = "Lease lost: it could not be renewed"
 	}
+	return t.lose(r.votes.error("extend", l.key, ErrLockLost), message)
 }
 
 // renewRetryDelay returns the time between two attempts of a renewal.

@@ -15,8 +15,8 @@ import (
 // Store writes a value at key if Redis still has the lease, for later holders to Load. The value outlives the lease: for ttl, or
 // with 0 for as long as the key would have. The Lock needs fencing tokens, and on a Cluster key needs its hash tag.
 //
-// It returns nil if a majority of the nodes has the value; ErrLockLost or ErrNotHeld without the lease; and ErrInconclusive if too
-// few answered: then it can be called again.
+// It returns nil if a majority of the nodes has the value; ErrNotHeld without a lease; ErrLockLost if the lease is lost, or is found
+// gone now, which ends it; and ErrInconclusive if too few answered: then it can be called again.
 func (l *Lock) Store(ctx context.Context, key, value string, ttl time.Duration) error {
 	switch t, s := l.current(); {
 	case l.opts.counterKey == "" || key == l.key || key == l.opts.counterKey:
@@ -24,10 +24,10 @@ func (l *Lock) Store(ctx context.Context, key, value string, ttl time.Duration) 
 	case ttl != 0 && ttl < time.Millisecond:
 		return invalid("ttl", ttl, "it must be 0, or at least 1ms")
 	case s != held:
-		return failed("store", key, s.cause())
+		return failed(opStore, key, s.cause())
 	default:
 		revision := t.lease.stores.Add(1)
-		return l.m.ask(ctx, "store", key, ErrLockLost, func(_ *peer, c *transport.Command) {
+		return t.ask(ctx, opStore, key, func(_ *peer, c *transport.Command) {
 			c.CallScript(wire.Store, []wire.Arg{l.keyArg, key}, t.lease.tokenArg, t.fence, revision, value, ttl.Milliseconds())
 			c.Retryable, c.Replicated, c.Urgent = true, true, true
 		})
@@ -37,16 +37,16 @@ func (l *Lock) Store(ctx context.Context, key, value string, ttl time.Duration) 
 // Load returns the latest value that Lock.Store has written at key, or "", and the longest TTL that a node has for it, or 0. If
 // too few nodes answer, the error is ErrInconclusive.
 func (m *Manager) Load(ctx context.Context, key string) (value string, ttl time.Duration, err error) {
-	var latest stored
+	var latest *stored
 	err = m.readMajority(ctx, key, func(r reading) error {
 		s := parseStored(r)
-		if latest.value == "" || s.isAfter(latest) {
-			latest = s
+		if latest == nil || s.isAfter(*latest) {
+			latest, value = &s, s.value
 		}
 		ttl = max(ttl, s.ttl)
 		return nil
 	})
-	return latest.value, ttl, err
+	return value, ttl, err
 }
 
 // readMajority passes the value of key on each node to take, until a majority has answered.

@@ -200,26 +200,36 @@ func (l *Lock) endTerm(t *term, s state, why error) bool {
 	return t.end(s, why)
 }
 
-// expire ends a term whose validity is over. It returns the function that releases the lease, because its key lives for a
-// moment longer. The caller holds Lock.mu.
-func (t *term) expire() (release func()) {
-	l := t.l
-	why := failed("hold", l.key, errValidityOver)
+// expire ends a term whose validity is over. The caller holds Lock.mu, and must call the result when it has released it.
+func (t *term) expire() (then func()) {
+	why := failed("hold", t.l.key, errValidityOver)
 	if v := t.renewal.lastVotes(); v != nil {
-		why = v.error("extend", l.key, errValidityOver)
+		why = v.error("extend", t.l.key, errValidityOver)
 	}
-	if !t.end(lost, why) {
-		return func() {}
-	}
-	return func() {
-		l.m.undo(l.m.ctx, t.lease)
-		l.logLoss("Lease lost: its validity is over")
-	}
+	return t.lose(why, "Lease lost: its validity is over")
 }
 
 // errValidityOver is the error of a lease that ended by the clock.
 var errValidityOver = fmt.Errorf("%w: its validity is over", ErrLockLost)
 
-func (l *Lock) logLoss(message string, values ...any) {
-	l.m.logAside(l.m.cfg.Logger, message, append([]any{"key", l.key}, values...)...)
+// lose is the one way in which a term is lost. It returns the function that releases what is left of the lease, and logs message
+// unless it is "". The caller holds Lock.mu, and must call the result when it has released it.
+func (t *term) lose(why error, message string) (then func()) {
+	if !t.end(lost, why) {
+		return func() {}
+	}
+	// A release stops the timer of a lock delay, so that of a lease that is gone is left to Unlock: then the work has stopped.
+	leftToUnlock := t.lease.witness != nil && ReasonForLoss(why) == LossGone
+	if !leftToUnlock {
+		t.until = boottime.Instant{} // others may begin at once
+	}
+	return func() {
+		m := t.l.m
+		if !leftToUnlock {
+			m.undo(m.ctx, t.lease)
+		}
+		if message != "" {
+			m.logAside(m.cfg.Logger, message, "key", t.l.key, "reason", why.Error())
+		}
+	}
 }

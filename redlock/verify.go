@@ -91,7 +91,8 @@ func (m *Manager) Probe(ctx context.Context, key, counterKey string) error {
 	if counterKey != "" {
 		keys = append(keys, counterKey)
 	}
-	return m.ask(ctx, "probe", key, errors.New("the key or its counter has another type"), func(_ *peer, c *transport.Command) {
+	refused := func(*votes) error { return failed("probe", key, errors.New("the key or its counter has another type")) }
+	return m.ask(ctx, "probe", key, refused, func(_ *peer, c *transport.Command) {
 		c.CallScript(wire.Probe, keys)
 		c.Retryable, c.Replicated = true, true
 	})

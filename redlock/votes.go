@@ -68,8 +68,14 @@ func (v *votes) error(operation, key string, cause error) *QuorumError {
 // errUnanswered is the error of a node that is released in the background.
 var errUnanswered = errors.New("it has not answered yet, and is still being asked")
 
-// collectVotes counts the nodes that answer 1 as granted. It fails only when ctx or the manager ends.
-func (ph *phase) collectVotes(ctx context.Context) (*votes, error) {
+// ask sends a script to all nodes, which answer 0 for no, and a higher number for yes. It returns nil if a majority says yes, and
+// the error of refused if a majority cannot.
+func (m *Manager) ask(ctx context.Context, op, key string, refused func(*votes) error, prepare func(*peer, *transport.Command)) error {
+	if err := m.beginOperation(ctx); err != nil {
+		return failed(op, key, err)
+	}
+	defer m.endOperation()
+	ph := m.broadcast(ctx, prepare)
 	v := &ph.votes
 	err := ph.collect(ctx, ph.timeout, func(a answer) bool {
 		if transport.IsWrongType(a.err) {
@@ -78,25 +84,30 @@ func (ph *phase) collectVotes(ctx context.Context) (*votes, error) {
 		if c := &ph.commands[a.node]; a.err == nil && c.Replicated {
 			a.err = c.Unconfirmed()
 		}
-		return v.Count(a.node, a.value == int64(1), a.err) != quorum.Undecided
+		n, _ := a.value.(int64)
+		return v.Count(a.node, n > 0, a.err) != quorum.Undecided
 	})
-	v.Close(ph.unanswered)
-	return v, err
-}
-
-// ask sends a script to all nodes. It returns nil if a majority answers 1, and refused if a majority cannot.
-func (m *Manager) ask(ctx context.Context, op, key string, refused error, prepare func(*peer, *transport.Command)) error {
-	if err := m.checkReady(ctx); err != nil {
+	if err != nil {
 		return failed(op, key, err)
 	}
-	switch v, err := m.broadcast(ctx, prepare).collectVotes(ctx); {
-	case err != nil:
-		return failed(op, key, err)
-	case v.Verdict() == quorum.Granted:
+	switch v.Close(ph.unanswered) {
+	case quorum.Granted:
 		return nil
-	case v.Verdict() == quorum.Refused:
-		return failed(op, key, refused)
+	case quorum.Refused:
+		return refused(v)
 	default:
 		return v.error(op, key, ErrInconclusive)
 	}
+}
+
+// ask is Manager.ask for a script that needs the lease of t. A refusal means that the lease is gone, and ends t.
+func (t *term) ask(ctx context.Context, op, key string, prepare func(*peer, *transport.Command)) error {
+	return t.l.m.ask(ctx, op, key, func(v *votes) error {
+		why := v.error(op, key, ErrLockLost)
+		t.l.mu.Lock()
+		then := t.lose(why, "Lease lost: it is gone")
+		t.l.mu.Unlock()
+		then()
+		return why
+	}, prepare)
 }

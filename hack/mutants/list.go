@@ -61,6 +61,15 @@ var mutants = []mutant{
 	{"a majority that does not have the lease is no loss", "redlock.TestNextRenewalReportsADeletedKey", "redlock/renew.go", []string{
 		"	case quorum.Refused:\n		return t.l.loseByRenewal(t, r)\n	case quorum.Unknown:",
 		"	case quorum.Refused, quorum.Unknown:"}},
+	{"a call that finds the lease gone leaves it held", "redlock.TestEveryCallThatFindsTheLeaseGoneEndsIt", "redlock/votes.go", []string{
+		"t.lose(why, \"Lease lost: it is gone\")",
+		"func() {}"}},
+	{"Extend outlasts the lock delay", "redlock.TestLongerExtendDoesNotOutlastTheLockDelay", "redlock/extend.go", []string{
+		"l.opts.witness != nil || ",
+		""}},
+	{"Extend outlasts the restart guard", "redlock.TestLongerExtendDoesNotOutlastTheRestartGuard", "redlock/extend.go", []string{
+		" || l.m.cfg.RestartGuard",
+		""}},
 	{"a loss is not reported at the end of the validity", "redlock.TestSlowLoggerDelaysNoOtherLoss", "redlock/term.go", []string{
 		"	at, slack := t.until.Mono(), time.Duration(0)\n",
 		"	at, slack := t.until.Mono().Add(MaxExpiry), time.Duration(0)\n"}},
@@ -131,8 +140,8 @@ var mutants = []mutant{
 	{"a reservation admits anybody", "internal/wire.TestRulesOfTheLockDelay", scripts + "delayed_acquire.lua", []string{
 		"if reserved then",
 		"if false then"}},
-	{"the delay ends before the work", "redlock.TestLeaseThatVanishedIsNotFree", "redlock/delay.go", []string{
-		"&& why.Gone()",
+	{"the delay ends before the work", "redlock.TestLeaseThatVanishedIsNotFree", "redlock/term.go", []string{
+		"&& ReasonForLoss(why) == LossGone",
 		"&& false"}},
 	{"a former holder ends a later delay", "redlock.TestLateUnlockDoesNotEndTheDelayOfTheNextHolder", "redlock/delay.go", []string{
 		"if !valid || len",

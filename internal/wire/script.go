@@ -17,9 +17,9 @@ type Reply = any
 // The digests are constants because a program in strict FIPS mode (GODEBUG=fips140=only) must not compute SHA-1. A test
 // compares them with the texts.
 var (
-	Acquire   = load("7824b7605dedc964017ee2de8c30f9a15e4e2e80", "lib/lease", "lib/counter", "lib/grant", "acquire")
-	Propose   = load("6091efcc6999c77bec47a4e73ed5b10c22c3857f", "lib/lease", "lib/counter", "lib/grant", "propose")
-	Agree     = load("160eee2b4865c0ead9b5338a951b681530743f68", "lib/lease", "lib/counter", "agree")
+	Acquire   = load("6b8a55ff0afad0a1a98a845cd1777b9657de13b6", "lib/lease", "lib/counter", "lib/grant", "acquire")
+	Propose   = load("5af5c8d6e2e5da27fc582a92d9fdb84613459b9f", "lib/lease", "lib/counter", "lib/grant", "propose")
+	Agree     = load("e4360d66ba4399aec2f83d2efe8c1ed9b28642c3", "lib/lease", "lib/counter", "agree")
 	Renew     = load("72ac67b1d9e87bc5799cb24a081054f474a90fb7", "lib/lease", "lib/timer", "renew")
 	Release   = load("615d9c29b31977611bdfa962779eebdccefff432", "lib/lease", "release")
 	Metadata  = load("cee751ae410f35fca464ed666af7f7f38931a93b", "lib/lease", "metadata")
@@ -27,18 +27,18 @@ var (
 	ReadTTL   = load("958749096bd96979f5cbd9b8256e177572467fb2", "ttl")
 	Read      = load("892ebfdca579958c84c37dabf55581f41906e4bd", "lib/lease", "read")
 	Announce  = load("cfe6da15d1d2ff4d641d39eec0940f816fa8a7ac", "lib/lease", "announce")
-	Supersede = load("14c123739cab1994b91ffca2518d6725be9441af", "lib/lease", "lib/counter", "supersede")
-	Probe     = load("8746eba50d471496b9e6d4af7780354d60a877c5", "lib/counter", "probe")
-	Store     = load("7ed6cc2e0e8b688875696ac9bad1c5372508bcfc", "lib/lease", "store")
-	History   = load("0e58abc9a21bffb0e2e05c3d31b1281fcd478084", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/history", "history")
+	Supersede = load("78e3306a88a4ca30a035a3d48597d1829e6a1984", "lib/lease", "lib/counter", "supersede")
+	Probe     = load("66fea77b90c752b4eba755ff6b0e66659b29a823", "lib/counter", "probe")
+	Store     = load("1003407d232472fc495c6d3d07ee06d4015fb46d", "lib/lease", "store")
+	History   = load("9773838206ce65a047d9267ed25210bf4f20e715", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/history", "history")
 	Uptime    = load("099cdf9db0352183fad52572e4628c34eed44970", "uptime")
 
-	RaiseCounter  = load("8b32919889bfc5de980168fa958b62c469affc88", "lib/counter", "raise_counter")
+	RaiseCounter  = load("b7317554b04395bb06b4f22530fc66b3cc3419b6", "lib/counter", "raise_counter")
 	MissingRights = load("7e69c9b34cdfc4e99e85cba8950417e6e5a7494f", "missing_rights")
 
-	delayedAcquire = load("4e72efec0dda7d0e4007bcb948aaf9407cab93d5", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/history", "delayed_acquire")
-	delayedRelease = load("0f26bd4d79f681511636d1b31f6a82819461b3b2", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/history", "delayed_release")
-	delayedRead    = load("2152af121689e8aa96aa19b31197df05e27efed6", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "delayed_read")
+	delayedAcquire = load("9082a239a134c8ddcfd127b2f9aea9c0abd5af46", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/history", "delayed_acquire")
+	delayedRelease = load("6536144466ddc74b90c82841e0c9515a3fe0078f", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/history", "delayed_release")
+	delayedRead    = load("74aeeeff29aa01e8db8c5cae35602896486ce767", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "delayed_read")
 )
 
 // Delayed has the variants of scripts for a lease with a lock delay. They take the same arguments and then Evidence, and return a

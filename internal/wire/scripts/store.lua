@@ -5,7 +5,11 @@ local token, fence, revision, value, ttl = unpack(ARGV)
 
 local held, refusal = own_lease(token)
 if not held then return refusal end
-local stored_fence, stored_revision = string.match(redis.call('GET', KEYS[2]) or '', '^(%d+)%.(%d+):')
+local stored = redis.pcall('GET', KEYS[2])
+if type(stored) == 'table' then -- not WRONGTYPE, which the caller would take for a lease that was overwritten
+  return redis.error_reply("BADKEY '" .. KEYS[2] .. "' holds another type than a string: store the value at another key")
+end
+local stored_fence, stored_revision = string.match(stored or '', '^(%d+)%.(%d+):')
 if stored_fence == fence and tonumber(stored_revision) > tonumber(revision) then return 1 end
 redis.call('SET', KEYS[2], fence .. '.' .. revision .. ':' .. value, 'KEEPTTL')
 if ttl ~= '0' then redis.call('PEXPIRE', KEYS[2], ttl) end

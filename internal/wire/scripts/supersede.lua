@@ -6,6 +6,6 @@ local token, floor = unpack(ARGV)
 local held, refusal = own_lease(token)
 if not held then return refusal end
 local last, err = last_fence(floor)
-if err then return err end
+if err then return blame_counter(err) end
 redis.call('SET', KEYS[2], last)
 return 1

@@ -22,6 +22,11 @@ local function parse_counter(reply, key)
   return reply or '0'
 end
 
+-- Returns err with the code BADCOUNTER instead of WRONGTYPE, which a caller would take for a lease that was overwritten.
+local function blame_counter(err)
+  return {err = (string.gsub(err.err, '^WRONGTYPE', 'BADCOUNTER'))}
+end
+
 local function read_counter()
   return parse_counter(redis.pcall('GET', KEYS[2]), KEYS[2])
 end
