@@ -63,5 +63,9 @@ func (l *Lock) agree(ctx context.Context, a *acquisition) (*votes, error) {
 
 // prepareAgree makes c the command that stores the fencing token of t on a node. It may be repeated.
 func (l *Lock) prepareAgree(c *transport.Command, t *term) {
-	c.CallScript(wire.Agree, []any{l.keyArg, l.opts.counterKey}, t.lease.tokenArg, strconv.FormatUint(t.fence, 10))
+	keys := []wire.Arg{l.keyArg, l.opts.counterKey}
+	if w := l.opts.witness; w.mayRecord(c.Node) {
+		keys = append(keys, w.keys[wire.RecordKey])
+	}
+	c.CallScript(wire.Agree, keys, t.lease.tokenArg, strconv.FormatUint(t.fence, 10))
 }

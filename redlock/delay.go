@@ -70,7 +70,7 @@ func (a *acquisition) addDelay(q *QuorumError) {
 // prepareRenewal makes c the renewal of l. With a lock delay it moves the timer along.
 func (l *lease) prepareRenewal(c *transport.Command, ms wire.Arg) {
 	c.Replicated = true
-	if !l.witness.hasTimer(c.Node) {
+	if !l.witness.mayRecord(c.Node) {
 		c.CallScript(wire.Renew, []wire.Arg{l.keyArg}, l.tokenArg, ms)
 		return
 	}

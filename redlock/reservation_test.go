@@ -57,9 +57,7 @@ func TestTwoCountersOfOneLeaseTakeTurnsInSilence(t *testing.T) {
 		log := funcr.New(func(_, line string) { lines.Add(1); t.Log(line) }, funcr.Options{})
 		var locks []*redlock.Lock
 		for _, counter := range []string{"k:epoch", "k:fence"} {
-			m := w.instance(t, redlock.Config{Logger: log}).Manager
-			locks = append(locks, m.NewLock("k:lease",
-				redlock.WithQuorumFencing(counter), redlock.WithLockDelay(m.NewWitness("k:lease", counter, logr.Logger{}))))
+			locks = append(locks, withCounter(w.instance(t, redlock.Config{Logger: log}).Manager, counter))
 		}
 		for i, turn := range []int{0, 1, 0, 0, 1, 1, 0} {
 			l := locks[turn]
@@ -72,4 +70,23 @@ func TestTwoCountersOfOneLeaseTakeTurnsInSilence(t *testing.T) {
 			t.Errorf("%d lines were logged", lines.Load())
 		}
 	})
+}
+
+// On Redlock the first holder's token is agreed in a second round, and it never releases the lease.
+func TestOtherCounterContinuesAfterACrash(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, w world) {
+		w.raiseCounter(t, "k:fence")
+		crashing := w.instance(t, redlock.Config{})
+		job := withCounter(crashing.Manager, "k:fence")
+		leader := withCounter(w.instance(t, redlock.Config{}).Manager, "k:epoch")
+		wantLockAfter(t, job, 0)
+		crashing.each((*bubble.Link).Cut)
+		if wantLockAfter(t, leader, 30*time.Second); leader.FencingToken() != job.FencingToken()+1 {
+			t.Errorf("token %d follows %d", leader.FencingToken(), job.FencingToken())
+		}
+	})
+}
+
+func withCounter(m *redlock.Manager, counter string) *redlock.Lock {
+	return m.NewLock("k:lease", redlock.WithQuorumFencing(counter), redlock.WithLockDelay(m.NewWitness("k:lease", counter, logr.Logger{})))
 }

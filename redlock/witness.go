@@ -139,7 +139,7 @@ func (w *Witness) noteForbidden(node int, keys witness.Keys, err error) bool {
 	return transport.IsNoPermission(err) && w.memory.NoteForbidden(node, keys, time.Now())
 }
 
-// hasTimer reports whether scripts may use the timer on a node. w may be nil.
-func (w *Witness) hasTimer(node int) bool {
+// mayRecord reports whether scripts may use the record and the timer on a node. w may be nil.
+func (w *Witness) mayRecord(node int) bool {
 	return w != nil && w.memory.Allowed(node, time.Now()) >= witness.WithRecord
 }

@@ -198,6 +198,9 @@ var mutants = []mutant{
 	{"the agreed fence is not counted up", "redlock.TestTokenOfTheSecondRoundReplacesTheFirst", scripts + "agree.lua", []string{
 		"redis.call('SET', KEYS[2], fence)\n",
 		""}},
+	{"the record misses an agreed fence", "redlock.TestOtherCounterContinuesAfterACrash", scripts + "agree.lua", []string{
+		"if KEYS[3] then raise_record() end\n",
+		""}},
 	{"the agreed fence exceeds one node's only", "redlock.TestQuorumTokenExceedsTheMajority", "redlock/grant.go", []string{
 		"		a.t.fence = max(a.t.fence, g.fence)\n",
 		"		a.t.fence = g.fence\n"}},
