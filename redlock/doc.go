@@ -1,6 +1,17 @@
 // Package redlock implements distributed leases on one Redis, or on a majority of independent ones
 // (Redlock).
 //
+// Most programs need ten names:
+//
+//   - [NewSingle] or [NewRedlock] makes a Manager from your clients and a [Config].
+//   - [Manager.Do] runs a function under a lease, and renews and releases the lease for you.
+//   - [Manager.NewLock] makes a handle to do that yourself, with [Lock.TryLock], [Lock.Context] and [Lock.Unlock].
+//   - [WithAutoRenew] keeps the lease, and [WithQuorumFencing] numbers it, so that a database can refuse a former holder.
+//
+// For a leader, a cron job or a controller, begin with the packages election, cronjob or redlockctrl.
+//
+// # A lease
+//
 // A lease is a key with a TTL and a random token as its value. The client that sets the key holds the lease until it
 // releases it or the TTL ends. The SET succeeds only if the key is free:
 //
@@ -8,7 +19,7 @@
 //	...
 //	lock := manager.NewLock("orders:{42}:lock",
 //		redlock.WithAutoRenew(3*time.Second),
-//		redlock.WithFencingToken("orders:{42}:fence"))
+//		redlock.WithQuorumFencing("orders:{42}:fence"))
 //	if err := lock.TryLock(ctx); err != nil {
 //		return err // errors.Is(err, redlock.ErrNotAcquired): somebody else has it
 //	}
@@ -32,9 +43,8 @@
 //
 // # Which mode
 //
-// [NewSingle] is for one Redis: a server, Sentinel, or a Cluster. [WithFencingToken] issues fencing tokens from a counter
-// there. [NewRedlock] is for an odd number of Redis servers, at least three, that fail independently. It works while a
-// majority of them does. [WithQuorumFencing] has a majority agree on fencing tokens.
+// [NewSingle] is for one Redis: a server, Sentinel, or a Cluster. [NewRedlock] is for an odd number of Redis servers, at least
+// three, that fail independently. It works while a majority of them does. [WithQuorumFencing] issues fencing tokens in both.
 // In both modes, a lease without fencing token and metadata is stored as other Redlock clients store it, and excludes them.
 //
 // # What is not guaranteed

@@ -71,6 +71,8 @@ func (e *QuorumError) Contended() bool {
 
 // Refusal returns the error of a contended TryLock. It is for a wrapper that finds under the lease that another holder has done the
 // work, and whose callers test for contention.
+//
+// Deprecated: It serves the cron modules. Return an error of your own, or wrap ErrNotAcquired.
 func (l *Lock) Refusal() error {
 	n := len(l.m.peers)
 	return &QuorumError{Operation: "acquire", Required: l.m.Quorum(), key: l.key, nodes: n, refused: n, cause: ErrNotAcquired}
@@ -78,6 +80,8 @@ func (l *Lock) Refusal() error {
 
 // Split reports whether a majority of the nodes answered an acquisition, and others had the lease on some of them. Unless one of
 // those holds it, contenders have collided, and another attempt may succeed soon.
+//
+// Deprecated: It serves elections. TryLock and Lock try again after a collision by themselves; use Contended.
 func (e *QuorumError) Split() bool {
 	return e.Operation == "acquire" && e.refused > 0 && len(e.NodeErrors) < e.Required
 }

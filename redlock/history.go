@@ -40,6 +40,8 @@ type Term struct {
 }
 
 // SetEndReason sets what the history says of the next Unlock: EndSteppedDown or EndUnhealthy. Anything else is EndReleased.
+//
+// Deprecated: It serves elections, which set the reason themselves. Use package election.
 func (l *Lock) SetEndReason(reason EndReason) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

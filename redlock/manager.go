@@ -77,10 +77,10 @@ func NewRedlock(nodes []Node, cfg ...Config) (*Manager, error) {
 	return newManager(c, nodes)
 }
 
-// New returns a Manager with the default Config: a single one over one node, and Redlock over three or more.
+// New is NewWithConfig with the default Config. Prefer NewSingle or NewRedlock, which name the algorithm.
 func New(nodes ...Node) (*Manager, error) { return newManager(Config{}, nodes) }
 
-// NewWithConfig is New with a Config.
+// NewWithConfig is NewSingle for one node, and NewRedlock for more. Use it only if the number of nodes comes from a setting.
 func NewWithConfig(cfg Config, nodes ...Node) (*Manager, error) { return newManager(cfg, nodes) }
 
 func oneConfig(cfg []Config) (Config, error) {

@@ -55,21 +55,22 @@ func WithRenewDeadline(d time.Duration) LockOption {
 }
 
 // WithRenewalTimer calls observe with the duration of every renewal, from its first attempt until it is confirmed or the lease
-// is lost. It is meant for a histogram: observe must return at once, and must not call the Lock. Config.Observer has no such limits.
+// is lost. It is meant for a histogram: observe must return at once, and must not call the Lock.
+//
+// Deprecated: It serves the metrics of elections. Use Config.Observer, which has no such limits.
 func WithRenewalTimer(observe func(time.Duration)) LockOption {
 	return func(o *lockOptions) { o.onRenewal = observe }
 }
 
-// WithFencingToken gives each lease a token from the counter at counterKey, which is greater than all before. Never
-// delete the counter. On a Redis Cluster both keys need the same hash tag. With a Redlock Manager, whose nodes have no
-// common counter, TryLock and Lock return ErrFencingUnsupported: use WithQuorumFencing there.
+// WithFencingToken is WithQuorumFencing for one Redis only. With a Redlock Manager, whose nodes have no common counter, TryLock
+// and Lock return ErrFencingUnsupported. Prefer WithQuorumFencing, which does the same on one Redis, at the same cost.
 func WithFencingToken(counterKey string) LockOption {
 	return func(o *lockOptions) { o.counterKey, o.fenced = counterKey, true }
 }
 
-// WithQuorumFencing gives each lease a token that a majority of the nodes agrees on, and that is greater than all
-// before. The nodes store it at counterKey. It takes a second round of commands if a node knows a higher token than this
-// Lock or its WithFenceFloor. With a single Redis it is WithFencingToken.
+// WithQuorumFencing gives each lease a fencing token that is greater than all before, from the counter at counterKey. Never
+// delete the counter. On a Redis Cluster both keys need the same hash tag. With Redlock a majority of the nodes agrees on the
+// token, which takes a second round of commands if a node knows a higher one than this Lock or its WithFenceFloor.
 //
 // Tokens grow in the order of the leases, whatever the clocks do, as long as the nodes keep what they have
 // acknowledged: set appendfsync always, and keep out a node that has lost its data. Any two majorities have a node in

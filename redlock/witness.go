@@ -56,6 +56,8 @@ func (w *Witness) Holder(ctx context.Context, ttl time.Duration) (h Holder, held
 
 // NoteLease tells w of a lease that it has not seen itself, and whose fencing token is atMost or lower. If Redis has no record of
 // it, the lock delay begins, and later tokens exceed atMost. Otherwise nothing changes.
+//
+// Deprecated: It serves package shards. Use WithFenceFloor for tokens that you know, and Config.Volatile for a Redis that forgets.
 func (w *Witness) NoteLease(atMost uint64) { w.memory.NoteLease(atMost) }
 
 // maxAdmitted is how many reads and acquisitions with a lock delay a Manager has in flight. Their scripts are long: thousands at
