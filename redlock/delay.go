@@ -68,13 +68,13 @@ func (a *acquisition) addDelay(q *QuorumError) {
 }
 
 // prepareRenewal makes c the renewal of l. With a lock delay it moves the timer along.
-func (l *lease) prepareRenewal(c *transport.Command, ms wire.Arg) {
+func (l *lease) prepareRenewal(c *transport.Command, ttl time.Duration, ms wire.Arg) {
 	c.Replicated = true
 	if !l.witness.mayRecord(c.Node) {
 		c.CallScript(wire.Renew, []wire.Arg{l.keyArg}, l.tokenArg, ms)
 		return
 	}
-	c.CallScript(wire.Renew, []wire.Arg{l.keyArg, l.witness.keys[wire.TimerKey]}, l.tokenArg, ms)
+	c.CallScript(wire.Renew, []wire.Arg{l.keyArg, l.witness.keys[wire.TimerKey]}, l.tokenArg, ms, wire.Milliseconds(wire.TimerKeep+ttl))
 	c.Again = l.renewWithoutTimer
 }
 
@@ -87,7 +87,7 @@ func (l *lease) renewWithoutTimer(c *transport.Command, _ wire.Reply, err error)
 		return false
 	}
 	c.Again = nil
-	c.CallScript(wire.Renew, []wire.Arg{l.keyArg}, c.ScriptArgs()...)
+	c.CallScript(wire.Renew, []wire.Arg{l.keyArg}, c.ScriptArgs()[:2]...)
 	return true
 }
 

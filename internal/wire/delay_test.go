@@ -159,7 +159,7 @@ func (s scenario) command() (script *Script, keys []string, args []Arg) {
 	}
 	switch words[0] {
 	case "renew":
-		return Renew, []string{"lease", "timer"}, []Arg{token, 10_000}
+		return Renew, []string{"lease", "timer"}, []Arg{token, 10_000, Milliseconds(TimerKeep) + 10_000}
 	case "acquire":
 		return Delayed[Acquire], keys, append([]Arg{token, 10_000, "", 0, ""}, e.Args()...)
 	case "release":

@@ -20,7 +20,7 @@ var (
 	Acquire   = load("6b8a55ff0afad0a1a98a845cd1777b9657de13b6", "lib/lease", "lib/counter", "lib/grant", "acquire")
 	Propose   = load("5af5c8d6e2e5da27fc582a92d9fdb84613459b9f", "lib/lease", "lib/counter", "lib/grant", "propose")
 	Agree     = load("6852050cd361aeb5460dee7704a228b7373dbc28", "lib/lease", "lib/counter", "agree")
-	Renew     = load("72ac67b1d9e87bc5799cb24a081054f474a90fb7", "lib/lease", "lib/timer", "renew")
+	Renew     = load("1903fc3dedd89a74ee2ab9041327b6e04580d61c", "lib/lease", "lib/timer", "renew")
 	Release   = load("615d9c29b31977611bdfa962779eebdccefff432", "lib/lease", "release")
 	Metadata  = load("cee751ae410f35fca464ed666af7f7f38931a93b", "lib/lease", "metadata")
 	Request   = load("e5cfc697520e4d5867f44c1e4094060c56d3eab7", "lib/lease", "request")
