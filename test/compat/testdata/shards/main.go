@@ -1,5 +1,5 @@
-// Member is a member of 8 shards, written against the released API. It prints the start and the end of its work, and stops when
-// its standard input ends. Its arguments are the address of Redis and its identity.
+// This program is a member of 8 shards, written against the released API. It prints the start and the end of its work, and stops
+// when its standard input ends. Its arguments are the URL of Redis and its identity.
 package main
 
 import (
@@ -18,7 +18,11 @@ import (
 )
 
 func main() {
-	manager, err := redlock.NewSingle(redis.NewClient(&redis.Options{Addr: os.Args[1]}))
+	options, err := redis.ParseURL(os.Args[1])
+	if err != nil {
+		log.Fatal(err)
+	}
+	manager, err := redlock.NewSingle(redis.NewClient(options), redlock.Config{OperationTimeout: 2 * time.Second})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -29,7 +33,7 @@ func main() {
 	}()
 	identity := os.Args[2]
 	err = shards.Run(ctx, shards.Config{
-		Manager: manager, Name: "shared", Shards: 8, Identity: identity, RetryPeriod: 500 * time.Millisecond,
+		Manager: manager, Namespace: "my-namespace", Name: "my-controller", Shards: 8, Identity: identity, RetryPeriod: 500 * time.Millisecond,
 		Work: func(ctx context.Context, shard int) error {
 			epoch, _ := election.EpochFrom(ctx)
 			fmt.Println("start", identity, shard, epoch)

@@ -1,0 +1,64 @@
+//go:build compat
+
+package compat
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+)
+
+// The names of docs/acl.md, which the programs in testdata use too.
+const namespace, controller, job = "my-namespace", "my-controller", "my-job"
+
+// patience is less than every LeaseDuration here: a process must not wait for a lease or a lock delay because of another version.
+const patience = 14 * time.Second
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// version is a folder with the binaries of one commit. That of a release also has its sources.
+type version string
+
+var present = version(os.Getenv("COMPAT_PRESENT"))
+
+func (v version) String() string { return filepath.Base(string(v)) }
+
+func (v version) path(name ...string) string { return filepath.Join(string(v), filepath.Join(name...)) }
+
+func (v version) has(name string) bool {
+	_, err := os.Stat(v.path(name))
+	return err == nil
+}
+
+func forEachRelease(t *testing.T, test func(t *testing.T, release version)) {
+	t.Parallel()
+	folders := filepath.SplitList(os.Getenv("COMPAT_RELEASES"))
+	if len(folders) == 0 {
+		t.Fatal("COMPAT_RELEASES is empty: run make test-compat")
+	}
+	for _, folder := range folders {
+		t.Run(version(folder).String(), func(t *testing.T) {
+			t.Parallel()
+			test(t, version(folder))
+		})
+	}
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func await(t *testing.T, what string, ok func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); !ok(); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("after %v it is not true that %s", patience, what)
+		}
+	}
+}
