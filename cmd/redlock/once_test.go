@@ -35,6 +35,14 @@ func (m machines) start(flags ...string) *child {
 	return start(m.t, "", append(append(m.args, flags...), m.job...)...)
 }
 
+// untilFinished is the script of a job that runs until finish is called.
+const untilFinished = `until [ -e "$0.finished" ]; do sleep 0.01; done`
+
+func (m machines) finish() {
+	m.t.Helper()
+	check(m.t, os.WriteFile(m.file+".finished", nil, 0o600))
+}
+
 // wantRuns checks how often the job has run.
 func (m machines) wantRuns(n int) {
 	m.t.Helper()
@@ -127,11 +135,12 @@ func TestRunThatWasToldToEndCountsIfItSucceeds(t *testing.T) {
 }
 
 func TestRunIsStoredWhenRedisIsBack(t *testing.T) {
-	s := redistest.Start(t, redistest.WithAOF())
-	m := newMachines(t, []string{s.Addr()}, "sleep 0.5")
+	s := redistest.Start(t, redistest.WithArgs("--appendonly", "yes", "--appendfsync", "no")) // a busy disk must not delay replies
+	m := newMachines(t, []string{s.Addr()}, untilFinished)
 	first := m.start()
 	first.await("the job", func() bool { _, err := os.Stat(m.file); return err == nil })
 	s.Kill()
+	m.finish()
 	time.Sleep(time.Second)
 	s.Restart()
 	if code := first.code(); code != 0 {
@@ -145,11 +154,12 @@ func TestRunIsStoredWhenRedisIsBack(t *testing.T) {
 
 func TestSignalEndsRunWhileRedisIsDownAfterTheCommand(t *testing.T) {
 	s := redistest.Start(t)
-	m := newMachines(t, []string{s.Addr()}, "sleep 0.5")
+	m := newMachines(t, []string{s.Addr()}, untilFinished)
 	c := m.start("--lease-duration", "40s")
 	c.await("the job", func() bool { _, err := os.Stat(m.file); return err == nil })
 	s.Kill()
-	time.Sleep(1500 * time.Millisecond) // until the command has ended
+	m.finish()
+	time.Sleep(time.Second) // for the command to end: if it is slower, it gets the first signal
 	begin := time.Now()
 	for !c.ended() && time.Since(begin) < 10*time.Second {
 		_ = c.Signal(syscall.SIGTERM)

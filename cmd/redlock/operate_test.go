@@ -25,9 +25,12 @@ import (
 
 func TestRunHandsOverWhenItsHealthURLFailsAndBackOnRequest(t *testing.T) {
 	t.Parallel()
-	var code atomic.Int32
+	var code, answered atomic.Int32
 	code.Store(http.StatusOK)
-	probe := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(int(code.Load())) }))
+	probe := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		answered.Store(code.Load())
+		w.WriteHeader(int(answered.Load()))
+	}))
 	defer probe.Close()
 	redis, file := "--redis="+redistest.Start(t).Addr(), filepath.Join(t.TempDir(), "lock")
 	run := func(flags ...string) *child {
@@ -42,6 +45,7 @@ func TestRunHandsOverWhenItsHealthURLFailsAndBackOnRequest(t *testing.T) {
 		t.Errorf("a handover to an unhealthy candidate: exit code %d: %s", code, stderr)
 	}
 	code.Store(http.StatusOK)
+	a.await("a health check that passes", func() bool { return answered.Load() == http.StatusOK })
 	if out := succeed(t, "step-down", "job", redis, "--to=a"); out != "b has stepped down; a_1 leads, epoch 4\n" {
 		t.Error(out)
 	}

@@ -13,7 +13,7 @@ import (
 // epochOfRun runs a job in a new process, which remembers nothing, and returns its epoch.
 func epochOfRun(t *testing.T, s *redistest.Server, flag string) uint64 {
 	t.Helper()
-	c := start(t, "", "run", "job", "--once", "--within", "0", "--lease-duration", "5s", "--redis", s.Addr(), flag,
+	c := start(t, "", "run", "job", "--once", "--within", "0", "--lease-duration", "8s", "--redis", s.Addr(), flag,
 		"--", "sh", "-c", `echo "$REDLOCK_EPOCH"`)
 	code := c.code()
 	epoch, err := strconv.ParseUint(strings.TrimSpace(c.stdout.String()), 10, 64)

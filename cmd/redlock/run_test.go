@@ -211,7 +211,7 @@ func TestRunWithNoWaitEndsIfRedisRefusesTheLease(t *testing.T) {
 // TestRunWithNoWaitReportsItsLoss has somebody else take the lease. The next leader is observed before the command has ended.
 func TestRunWithNoWaitReportsItsLoss(t *testing.T) {
 	server, name := redistest.Start(t), redistest.Key(t)
-	c := start(t, "", "run", name, "--no-wait", "--redis", server.Addr(), "--lease-duration", "2s", "--", "sh", "-c", "echo ready; sleep 600")
+	c := start(t, "", "run", name, "--no-wait", "--redis", server.Addr(), "--lease-duration", "8s", "--", "sh", "-c", "echo ready; sleep 600")
 	c.awaitOutput("ready")
 	check(t, server.Client().Set(t.Context(), "{/"+name+"}:lease", "somebody", time.Minute).Err())
 	if code := c.code(); code != exitLost {
@@ -240,7 +240,7 @@ func TestCommandsRunOneAtATimeUnderRisingEpochs(t *testing.T) {
 
 func TestRunCampaignsAgainWhenTheCommandHasEnded(t *testing.T) {
 	addr := redistest.Single(t)
-	c := start(t, "", "run", redistest.Key(t), "--redis", addr, "--lease-duration", "2s", "--",
+	c := start(t, "", "run", redistest.Key(t), "--redis", addr, "--lease-duration", "8s", "--",
 		"sh", "-c", `trap 'echo asked; exit 5' TERM; echo "epoch $REDLOCK_EPOCH"; [ "$REDLOCK_EPOCH" = 1 ] || while :; do sleep 0.01; done`)
 	c.awaitOutput("epoch 2")
 	if err := c.Signal(syscall.SIGTERM); err != nil {

@@ -102,8 +102,9 @@ func TestTerminalWorksAsWithoutRedlock(t *testing.T) {
 	s.expect("q typed")
 	s.expect("ready> ")
 
-	s.press(run() + `sh -c 'echo "sl""eep"; sleep 1000'` + "\n")
-	s.expect("sleep\r\n")
+	// Not a shell, which can lose a Ctrl-C while it starts its next command.
+	s.press(run() + "cat " + write(t, "waiting\n") + " -\n")
+	s.expect("waiting\r\n")
 	s.press("\x03") // Ctrl-C
 	s.expect("ready> ")
 	s.press(`echo "code "$?` + "\n")

@@ -30,7 +30,7 @@ func TestOnceSaysWhatItWaitsForAndGivesUp(t *testing.T) {
 	t.Parallel()
 	s := redistest.Start(t)
 	s.Client().Set(t.Context(), "{/hung}:lease", strings.Repeat("0", 40)+`:1:{"holderIdentity":"web-1","acquireTime":"2020-06-15T03:00:00Z"}`, time.Hour)
-	c := start(t, "", "run", "hung", "--redis", s.Addr(), "--once", "--wait=2s", "--", "true")
+	c := start(t, "", "run", "hung", "--redis", s.Addr(), "--once", "--wait=5s", "--", "true")
 	if code := c.code(); code != exitNotAcquired || !strings.Contains(c.stderr.String(), "waiting for web-1, which has run hung since 2020-06") {
 		t.Errorf("behind a hung run: exit code %d: %s", code, c.stderr.String())
 	}

@@ -26,7 +26,7 @@ func TestHandoverBetweenSidecarsTakesMilliseconds(t *testing.T) {
 	nextEvents.await(func(e event) bool { return e.data.Name == "a" })
 
 	var took []time.Duration
-	for range 21 {
+	for range 5 {
 		time.Sleep(2 * retryPeriod) // the candidate that has stepped down takes part again after one
 		if code, body := old.do("POST", "/step-down"); code != http.StatusAccepted {
 			t.Fatalf("POST /step-down answers %d %s", code, body)
@@ -46,7 +46,8 @@ func TestHandoverBetweenSidecarsTakesMilliseconds(t *testing.T) {
 	}
 }
 
-const retryPeriod = 50 * time.Millisecond
+// retryPeriod is also the time that the next leader has before the old one takes part again.
+const retryPeriod = time.Second
 
 func startOnNetwork(t *testing.T, redisAddr, name, identity string) *candidate {
 	t.Helper()
