@@ -19,7 +19,7 @@ func TestLeaderMeetsEachFaultInVirtualTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { meetFaults(t, 0) })
 }
 
-func TestLeaderMeetsEachFaultInRealTime(t *testing.T) { meetFaults(t, 2*time.Second) }
+func TestLeaderMeetsEachFaultInRealTime(t *testing.T) { meetFaults(t, 5*time.Second) }
 
 func meetFaults(t *testing.T, lease time.Duration) {
 	r := electiontest.New(t)

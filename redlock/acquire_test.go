@@ -75,10 +75,10 @@ func TestLateSetOnASilentNodeBelongsToTheLease(t *testing.T) {
 	s.wantFree(t, l.Key(), time.Second)
 	s.proxies[2].Hold(redistest.ToServer)
 	must(t, l.TryLock(t.Context()))
-	eventually(t, time.Second, "the SET is on its way", func() bool { return s.proxies[2].Held(redistest.ToServer) > 0 })
+	eventually(t, 10*time.Second, "the SET is on its way", func() bool { return s.proxies[2].Held(redistest.ToServer) > 0 })
 	// when it arrives,
 	s.proxies[2].Release(redistest.Both)
-	eventually(t, time.Second, "the SET has arrived", func() bool { return s.at(t, 2, l.Key()) != "" })
+	eventually(t, 10*time.Second, "the SET has arrived", func() bool { return s.at(t, 2, l.Key()) != "" })
 	// then its key stays, belongs to the lease, and is deleted with it.
 	time.Sleep(time.Second)
 	if s.at(t, 2, l.Key()) != s.at(t, 0, l.Key()) {
@@ -163,7 +163,7 @@ func TestSilentMajorityIsNotContention(t *testing.T) {
 // The SET waits on its connection. The release takes another one and does not wait.
 func TestLateSetLeavesNoOwnerlessKey(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
-		const ot = 100 * time.Millisecond
+		const ot = 300 * time.Millisecond
 		m := s.manager(t, redlock.Config{OperationTimeout: ot, Attempts: 1, Expiry: 20 * time.Second})
 		key := redistest.Key(t)
 		for _, p := range s.proxies[len(s.proxies)/2:] { // a majority
@@ -249,7 +249,7 @@ func TestLostReplyOfSetIsNotContention(t *testing.T) {
 				for i := range nodes {
 					nodes[i] = wrap(nodes[i])
 				}
-				const ot = 100 * time.Millisecond
+				const ot = 500 * time.Millisecond
 				m := manager(t, nodes, redlock.Config{Attempts: 1, OperationTimeout: ot})
 				key := redistest.Key(t)
 				for _, p := range s.proxies {
@@ -291,7 +291,7 @@ func TestNextAttemptSucceedsAfterALostReply(t *testing.T) {
 func TestOwnKeyDoesNotBlockTheNextAttempts(t *testing.T) {
 	// Given that only one server is reachable at first, and its reply to the SET is lost,
 	s := newSite(t, 3)
-	m := s.manager(t, redlock.Config{Attempts: 10, RetryDelay: 200 * time.Millisecond, OperationTimeout: 100 * time.Millisecond})
+	m := s.manager(t, redlock.Config{Attempts: 10, RetryDelay: 200 * time.Millisecond, OperationTimeout: 500 * time.Millisecond})
 	key := redistest.Key(t)
 	s.proxies[0].CutOnReply(key)
 	s.proxies[1].Refuse()

@@ -172,7 +172,7 @@ func ExampleLock_Context() {
 	}
 	defer manager.Close()
 
-	lock := manager.NewLock("job", redlock.WithExpiry(50*time.Millisecond)) // and no renewal
+	lock := manager.NewLock("job", redlock.WithExpiry(2*time.Second)) // and no renewal
 	if err := lock.TryLock(context.Background()); err != nil {
 		log.Fatal(err)
 	}

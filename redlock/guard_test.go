@@ -96,14 +96,14 @@ func testRestartGuard(t *testing.T, opts []redlock.LockOption) {
 // A node that restarted recently may still have the lease and the fencing token of a majority without it.
 func TestRestartedNodeMayHaveTheLease(t *testing.T) {
 	t.Parallel()
-	const ttl = time.Second
+	const ttl = 5 * time.Second
 	s := newSite(t, 3)
 	m := s.manager(t, redlock.Config{Expiry: ttl, RestartGuard: true})
 	s.awaitUptime(t, ttl)
 	s.servers[1].RestartEmpty()
 	l := m.NewLock("k", redlock.WithQuorumFencing("fence"), redlock.WithFenceFloor(func(context.Context) (uint64, error) { return 7, nil }))
 	must(t, l.TryLock(t.Context()))
-	eventually(t, time.Second, "the lease and its token are there", func() bool {
+	eventually(t, ttl/2, "the lease and its token are there", func() bool {
 		return s.at(t, 1, "fence") == "8" && s.at(t, 1, "k") == s.at(t, 0, "k")
 	})
 	must(t, l.Extend(t.Context(), ttl)) // no question is asked any more
@@ -163,7 +163,7 @@ func calls(t testing.TB, s *redistest.Server, command string) int {
 // The uptime is read where the lease is stored, with every kind of client. A node that may not return it does not count.
 func TestGuardReadsTheUptimeOfEveryKindOfNode(t *testing.T) {
 	t.Parallel()
-	const ttl = time.Second
+	const ttl = 5 * time.Second
 	s := newSite(t, 1)
 	srv := s.servers[0]
 	s.awaitUptime(t, ttl)

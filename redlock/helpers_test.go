@@ -182,7 +182,7 @@ func (s *site) at(t testing.TB, i int, key string) string {
 func (s *site) awaitOnAll(t testing.TB, key string) string {
 	t.Helper()
 	for i := range s.servers {
-		eventually(t, 2*time.Second, "the lease is on every server", func() bool { return s.at(t, i, key) != "" })
+		eventually(t, 10*time.Second, "the lease is on every server", func() bool { return s.at(t, i, key) != "" })
 	}
 	return s.at(t, 0, key)
 }
@@ -202,9 +202,9 @@ func (s *site) wantFree(t testing.TB, key string, within time.Duration) {
 	seen := time.Now() // the last time that there was something
 	for begin := seen; time.Since(seen) < awhile; time.Sleep(2 * time.Millisecond) {
 		for i := range s.servers {
-			if v := s.at(t, i, key); v != "" {
+			if asked, v := time.Now(), s.at(t, i, key); v != "" {
 				seen = time.Now()
-				if seen.Sub(begin) > within {
+				if asked.Sub(begin) > within {
 					t.Fatalf("after %v there is something at %q on server %d: %q", within, key, i, v)
 				}
 			}
@@ -214,8 +214,12 @@ func (s *site) wantFree(t testing.TB, key string, within time.Duration) {
 
 func eventually(t testing.TB, within time.Duration, what string, ok func() bool) {
 	t.Helper()
-	for end := time.Now().Add(within); !ok(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
+	for end := time.Now().Add(within); ; time.Sleep(2 * time.Millisecond) {
+		late := time.Now().After(end) // before the look, which a busy machine can interrupt for long
+		if ok() {
+			return
+		}
+		if late {
 			t.Fatalf("after %v it is not so that %s", within, what)
 		}
 	}

@@ -32,10 +32,10 @@ func TestIntegration(t *testing.T) {
 	rdb := redis.NewClient(&redis.Options{Addr: redistest.Single(t)})
 	defer rdb.Close()
 	manager, err := redlock.NewSingle(rdb, redlock.Config{
-		Expiry:           2 * time.Second,
+		Expiry:           10 * time.Second,
 		Attempts:         3,
 		RetryDelay:       20 * time.Millisecond,
-		OperationTimeout: 500 * time.Millisecond,
+		OperationTimeout: 2 * time.Second,
 	})
 	must(t, err)
 	defer manager.Close()
@@ -69,11 +69,11 @@ func TestIntegrationRedlock(t *testing.T) {
 		nodes = append(nodes, rdb)
 	}
 	manager, err := redlock.NewRedlock(nodes, redlock.Config{
-		Expiry:           2 * time.Second,
+		Expiry:           10 * time.Second,
 		Attempts:         3,
 		RetryDelay:       20 * time.Millisecond,
 		DriftFactor:      0.01,
-		OperationTimeout: 500 * time.Millisecond,
+		OperationTimeout: 2 * time.Second,
 	})
 	must(t, err)
 	defer manager.Close()

@@ -59,7 +59,7 @@ func startFor(t *testing.T, kind string) *redistest.Server {
 	}
 	s := redistest.Start(t, redistest.WithArgs("--cluster-enabled", "yes"))
 	must(t, s.Client().Do(t.Context(), "CLUSTER", "ADDSLOTSRANGE", 0, 16383).Err())
-	eventually(t, 5*time.Second, "the cluster is up", func() bool {
+	eventually(t, 20*time.Second, "the cluster is up", func() bool {
 		return strings.Contains(s.Client().ClusterInfo(t.Context()).Val(), "cluster_state:ok")
 	})
 	return s

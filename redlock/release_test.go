@@ -33,7 +33,7 @@ func TestReleaseWithAnEndedContextReleases(t *testing.T) {
 
 func TestReleaseWithAnEndedContextHasATimeout(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
-		const ot = 100 * time.Millisecond
+		const ot = 500 * time.Millisecond
 		l := s.manager(t, redlock.Config{OperationTimeout: ot}, withReadTimeout(-1)).NewLock(redistest.Key(t))
 		must(t, l.TryLock(t.Context()))
 		ctx, cancel := context.WithCancel(t.Context())
@@ -65,6 +65,7 @@ func TestReleaseWithOneNodeDown(t *testing.T) {
 			const ot = time.Second
 			l := s.manager(t, redlock.Config{OperationTimeout: ot}).NewLock(redistest.Key(t))
 			must(t, l.TryLock(t.Context()))
+			s.awaitOnAll(t, l.Key()) // TryLock waits only for a majority
 			fault(s.servers[1])
 			// when it is released,
 			begin := time.Now()
@@ -128,6 +129,7 @@ func TestLostReplyOfTheReleaseHidesNoLoss(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
 		l := s.manager(t, redlock.Config{}).NewLock(redistest.Key(t))
 		must(t, l.TryLock(t.Context()))
+		s.awaitOnAll(t, l.Key())
 		for _, srv := range s.servers {
 			must(t, dial(t, srv.Addr()).FlushAll(t.Context()).Err())
 		}

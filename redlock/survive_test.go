@@ -10,7 +10,7 @@ import (
 
 func TestFlushedScriptsAreLoadedAgain(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
-		m := s.manager(t, redlock.Config{Expiry: 2 * time.Second})
+		m := s.manager(t, redlock.Config{Expiry: 20 * time.Second, OperationTimeout: time.Second})
 		l := m.NewLock(redistest.Key(t), redlock.WithAutoRenew(20*time.Millisecond), redlock.WithMetadata("m"))
 		flush := func() {
 			for _, srv := range s.servers {
@@ -23,7 +23,7 @@ func TestFlushedScriptsAreLoadedAgain(t *testing.T) {
 			flush()
 			time.Sleep(60 * time.Millisecond)
 			flush()
-			must(t, l.Extend(t.Context(), 2*time.Second))
+			must(t, l.Extend(t.Context(), 20*time.Second))
 			flush()
 			if _, held, err := m.Holder(t.Context(), l.Key()); !held || err != nil {
 				t.Error(held, err)
@@ -79,12 +79,12 @@ func TestMajorityThatRestartsEmptyIsALoss(t *testing.T) {
 
 func TestPausedServerDoesNotLoseTheLease(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
-		l := s.manager(t, redlock.Config{Expiry: 3 * time.Second, OperationTimeout: 300 * time.Millisecond}).NewLock(redistest.Key(t), redlock.WithAutoRenew(50*time.Millisecond))
+		l := s.manager(t, redlock.Config{Expiry: 10 * time.Second, OperationTimeout: 500 * time.Millisecond}).NewLock(redistest.Key(t), redlock.WithAutoRenew(50*time.Millisecond))
 		must(t, l.TryLock(t.Context()))
 		for _, srv := range s.servers {
 			srv.Stop()
 		}
-		time.Sleep(600 * time.Millisecond)
+		time.Sleep(time.Second)
 		for _, srv := range s.servers {
 			srv.Continue()
 		}

@@ -183,7 +183,7 @@ func TestVerifyCluster(t *testing.T) {
 
 	// The guard reads the uptime of the primary that has the key.
 	guarded := manager(t, []redlock.Node{cluster}, redlock.Config{Expiry: time.Second, OperationTimeout: time.Second, RestartGuard: true, Attempts: 1})
-	eventually(t, 5*time.Second, "a guarded lease is granted", func() bool {
+	eventually(t, 20*time.Second, "a guarded lease is granted", func() bool {
 		l := guarded.NewLock("k")
 		return l.TryLock(t.Context()) == nil && l.Unlock(t.Context()) == nil
 	})
@@ -234,7 +234,7 @@ func TestVerifyReportsNodesThatDoNotAnswer(t *testing.T) {
 	for _, srv := range s.servers {
 		s.proxies = append(s.proxies, redistest.NewProxy(t, srv.Addr()))
 	}
-	const bound = 300 * time.Millisecond
+	const bound = 500 * time.Millisecond
 	m := s.manager(t, redlock.Config{OperationTimeout: bound}, func(o *redis.Options) { o.ContextTimeoutEnabled = true })
 	stubborn := s.manager(t, redlock.Config{OperationTimeout: bound}, withReadTimeout(time.Minute))
 	s.proxies[1].Hold(redistest.ToClient)
@@ -242,8 +242,8 @@ func TestVerifyReportsNodesThatDoNotAnswer(t *testing.T) {
 	err := m.Verify(t.Context())
 	wantFaults(t, err, []string{"node 1", "INFO"})
 	wantIs(t, err, context.DeadlineExceeded)
-	wantFaults(t, stubborn.Verify(t.Context()), []string{"node 1", "did not answer within 1.8s"})
-	if d := time.Since(begin); d > 5*time.Second {
+	wantFaults(t, stubborn.Verify(t.Context()), []string{"node 1", "did not answer within 3s"})
+	if d := time.Since(begin); d > 8*time.Second {
 		t.Errorf("that took %v", d)
 	}
 

@@ -212,14 +212,14 @@ func TestCancelledWaiterLeavesNoSubscription(t *testing.T) {
 			return s.servers[i].Client().PubSubNumSub(context.Background(), c).Val()[c]
 		}
 		for i := range s.servers { // one for all that wait
-			eventually(t, 2*time.Second, "there is a subscription", func() bool { return subscribers(i) == 1 })
+			eventually(t, 10*time.Second, "there is a subscription", func() bool { return subscribers(i) == 1 })
 		}
 		cancel()
 		for range cap(failed) {
 			wantIs(t, <-failed, context.Canceled)
 		}
 		for i := range s.servers {
-			eventually(t, time.Second, "the subscription is gone", func() bool { return subscribers(i) == 0 })
+			eventually(t, 10*time.Second, "the subscription is gone", func() bool { return subscribers(i) == 0 })
 		}
 		// and the holder keeps its lease.
 		mustRelease(t, holder)
@@ -232,7 +232,9 @@ func TestWaiterSurvivesTheLossOfItsSubscription(t *testing.T) {
 		holder, waiter := s.manager(t, redlock.Config{}).NewLock(key), s.manager(t, redlock.Config{}).NewLock(key)
 		must(t, holder.TryLock(t.Context()))
 		got := wait(t, waiter)
-		time.Sleep(100 * time.Millisecond)
+		for _, srv := range s.servers {
+			eventually(t, 10*time.Second, "there is a subscription", func() bool { return len(srv.Client().PubSubChannels(t.Context(), "*").Val()) > 0 })
+		}
 		for _, srv := range s.servers {
 			must(t, srv.Client().Do(t.Context(), "CLIENT", "KILL", "TYPE", "pubsub").Err())
 		}

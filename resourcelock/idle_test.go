@@ -18,7 +18,7 @@ func TestWaitingFollowerSendsAlmostNothing(t *testing.T) {
 	if err := lock.Create(t.Context(), rec); err != nil {
 		t.Fatal(err)
 	}
-	waitInGet(t, s, newLock(t, realManager(t, s.Addr()), "idle", "follower"))
+	waitInGet(t, s, newLock(t, realManager(t, s.Addr()), "idle", "follower"), time.Second)
 	before := calls(t, s)
 	time.Sleep(3 * time.Second)
 	if n := calls(t, s) - before - 1; n != 0 { // one is the INFO
@@ -34,7 +34,7 @@ func TestWaitingFollowerSendsOneCommandPerTTL(t *testing.T) {
 	if err := leader.Create(t.Context(), recordOf(leader, ttl)); err != nil {
 		t.Fatal(err)
 	}
-	waitInGet(t, s, newLock(t, realManager(t, s.Addr()), "idle", "follower"))
+	waitInGet(t, s, newLock(t, realManager(t, s.Addr()), "idle", "follower"), renewal)
 	before, renewals := calls(t, s), 0
 	for begin := time.Now(); time.Since(begin) < spell; time.Sleep(renewal) {
 		if err := leader.Update(t.Context(), recordOf(leader, ttl)); err != nil {
@@ -50,8 +50,8 @@ func TestWaitingFollowerSendsOneCommandPerTTL(t *testing.T) {
 	}
 }
 
-// waitInGet has the follower wait for the next leader until the test ends.
-func waitInGet(t *testing.T, s *redistest.Server, follower *resourcelock.Lock) {
+// waitInGet has the follower wait for the next leader until the test ends. It returns when the follower has been quiet for a time.
+func waitInGet(t *testing.T, s *redistest.Server, follower *resourcelock.Lock, quiet time.Duration) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	if _, _, err := follower.Get(ctx); err != nil {
@@ -65,7 +65,7 @@ func waitInGet(t *testing.T, s *redistest.Server, follower *resourcelock.Lock) {
 	}
 	// It reads the lease again when it has subscribed. Then only our INFO is counted.
 	for last, n := 0, calls(t, s); n != last+1; last, n = n, calls(t, s) {
-		time.Sleep(100 * time.Millisecond)
+		time.Sleep(quiet)
 	}
 }
 

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -194,15 +192,17 @@ func TestManagersWithoutAnAPIServerHandOver(t *testing.T) {
 
 func TestFollowerServesProbesAndWebhooks(t *testing.T) {
 	lease, addr := redistest.Key(t), redistest.Single(t)
-	dir := t.TempDir()
 	certPEM, keyPEM, err := cert.GenerateSelfSignedCertKey("localhost", []net.IP{net.IPv4(127, 0, 0, 1)}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, b := range map[string][]byte{"tls.crt": certPEM, "tls.key": keyPEM} {
-		if err := os.WriteFile(filepath.Join(dir, name), b, 0o600); err != nil {
-			t.Fatal(err)
-		}
+	pair, err := tls.X509KeyPair(certPEM, keyPEM)
+	if err != nil {
+		t.Fatal(err)
+	}
+	// Not from files: nothing waits for controller-runtime's watcher, and it never ends if the files are gone when it starts.
+	withCertificate := func(c *tls.Config) {
+		c.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &pair, nil }
 	}
 	var locks []*resourcelock.Lock
 	for _, id := range []string{"a", "b"} {
@@ -216,7 +216,7 @@ func TestFollowerServesProbesAndWebhooks(t *testing.T) {
 		}
 		_, port, _ := net.SplitHostPort(hooks)
 		n, _ := strconv.Atoi(port)
-		hookServer := webhook.NewServer(webhook.Options{Host: "127.0.0.1", Port: n, CertDir: dir})
+		hookServer := webhook.NewServer(webhook.Options{Host: "127.0.0.1", Port: n, TLSOpts: []func(*tls.Config){withCertificate}})
 		hookServer.Register("/hook", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) }))
 		lock := newLock(t, realManager(t, addr), lease, id)
 		m := newCtrlManager(t, lock, func(o *ctrl.Options) {

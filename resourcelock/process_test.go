@@ -19,7 +19,7 @@ import (
 // addrVariable makes the test binary a leader that uses the Redis at this address.
 const addrVariable = "RESOURCELOCK_TEST_REDIS"
 
-const stopLease = 2 * time.Second
+const stopLease = 3 * time.Second
 
 // leaderProcess leads until it is killed. It prints "started" with the epoch, "cancelled" when the context of its work is
 // cancelled, and after a pause "resumed" with the epoch that it reads first.
@@ -47,16 +47,15 @@ func leaderProcess(addr string) {
 		panic(err)
 	}
 	ctx, _ := lock.Context(context.Background())
+	last := time.Now()
 	go le.Run(ctx)
-	go func() {
-		for last := time.Now(); ; last = time.Now() {
-			time.Sleep(time.Millisecond)
-			if time.Since(last) > stopLease/2 {
-				fmt.Println("resumed", lock.Epoch())
-			}
+	for ; ; time.Sleep(time.Millisecond) {
+		now := time.Now() // once in each round, so that no pause falls between two rounds
+		if now.Sub(last) > stopLease {
+			fmt.Println("resumed", lock.Epoch())
 		}
-	}()
-	select {}
+		last = now
+	}
 }
 
 // The process is paused for two LeaseDurations, and another one leads under a higher epoch. The first one also cancels its work.

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -29,9 +28,7 @@ func TestClusterPromotesTheReplicaOfAKilledMaster(t *testing.T) {
 	}
 	master := c.MasterOf("k")
 	replica := c.ReplicaOf(master)
-	if err := master.Client().Wait(t.Context(), 1, time.Second).Err(); err != nil {
-		t.Fatal(err)
-	}
+	eventually(t, "the key is replicated", func() bool { return replica.Client().DBSize(t.Context()).Val() == 1 })
 	master.Kill()
 	c.AwaitOK()
 	if got := c.MasterOf("k"); got != replica {

@@ -4,7 +4,6 @@ package redistest
 
 import (
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -27,9 +26,7 @@ func TestSentinelPromotesTheReplica(t *testing.T) {
 			primary, replica := d.Primary(), d.Replica()
 			client := sentinelClient(t, d)
 			set(t, client, "k")
-			if err := client.Wait(t.Context(), 1, time.Second).Err(); err != nil {
-				t.Fatal(err)
-			}
+			eventually(t, "the key is replicated", func() bool { return replica.exists("k") })
 			fail(primary)
 			d.await("the replica is promoted", d.Err)
 			if got := d.Primary(); got != replica {

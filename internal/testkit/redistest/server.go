@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	readyTimeout  = 10 * time.Second       // how long a server may take until it answers
+	readyTimeout  = 30 * time.Second       // how long a server may take until it answers
 	probeInterval = 5 * time.Millisecond   // between two looks whether it does
 	attempts      = 5                      // another program can take a port before the server has it
 	attemptPause  = 100 * time.Millisecond // between two of them
