@@ -5,6 +5,7 @@ package envtest
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -17,6 +18,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/client-go/kubernetes"
@@ -115,17 +117,25 @@ func (s *sidecars) watch(selector labels.Selector) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	w, err := kube.CoreV1().Pods(s.namespace).Watch(context.Background(), metav1.ListOptions{LabelSelector: selector.String()})
+	// Without a version, the API server waits for its cache to reach etcd's revision. With etcd 3.4 it never learns that it has.
+	options := metav1.ListOptions{LabelSelector: selector.String(), ResourceVersion: "0"}
+	w, err := kube.CoreV1().Pods(s.namespace).Watch(context.Background(), options)
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
+		reason := errors.New("the API server has closed it")
 		for e := range w.ResultChan() {
 			if pod, ok := e.Object.(*corev1.Pod); ok {
 				s.note(pod.Name, e.Type != "DELETED")
+			} else {
+				reason = apierrors.FromObject(e.Object)
 			}
+		}
+		if s.t.Context().Err() == nil {
+			s.t.Errorf("the watch of the Pods has ended early: %v", reason)
 		}
 	}()
 	s.t.Cleanup(func() {
