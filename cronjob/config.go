@@ -20,7 +20,7 @@ import (
 	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/ndyakov/go-redlock/internal/names"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -92,13 +92,13 @@ type Config struct {
 }
 
 func (c *Config) complete() error {
-	c.Identity = cmp.Or(c.Identity, names.NewIdentity())
-	c.LeaseDuration = cmp.Or(c.LeaseDuration, 30*time.Second)
+	c.Identity = cmp.Or(c.Identity, candidate.DefaultJobIdentity())
+	c.LeaseDuration = cmp.Or(c.LeaseDuration, candidate.DefaultJobLeaseDuration)
 	c.TerminationGracePeriod = cmp.Or(c.TerminationGracePeriod, 20*time.Second)
 	if c.Logger.IsZero() {
 		c.Logger = logr.FromSlogHandler(slog.Default().Handler())
 	}
-	switch _, err := names.NewKeys(c.Namespace, "any"); {
+	switch _, err := candidate.NewKeys(c.Namespace, "any"); {
 	case err != nil:
 		return err
 	case !utf8.ValidString(c.Namespace):
@@ -116,7 +116,7 @@ func (c *Config) complete() error {
 }
 
 func (j *Job) complete() error {
-	switch _, err := names.NewKeys("", j.Name); {
+	switch _, err := candidate.NewKeys("", j.Name); {
 	case err != nil:
 		return err
 	case strings.TrimSpace(j.Name) != j.Name || !utf8.ValidString(j.Name):

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 // Scheduler runs jobs on one replica. It is a controller-runtime Runnable.
@@ -71,7 +71,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	<-ctx.Done()
 	defer time.AfterFunc(s.cfg.TerminationGracePeriod, func() { terminate(context.Cause(ctx)) }).Stop()
 	group.Wait()
-	if err := context.Cause(ctx); runs.IsClosed(err) {
+	if err := context.Cause(ctx); candidate.IsClosed(err) {
 		return fmt.Errorf("cronjob: %w", err)
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 	"github.com/go-logr/logr"
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
-	"github.com/ndyakov/go-redlock/internal/leadership"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -43,14 +43,14 @@ func (w *worker) loop(ctx, work context.Context) error {
 	var logged time.Time
 	for retries := 0; ctx.Err() == nil; {
 		err := w.step(ctx, work)
-		failed := err != nil && err != errBusy && !runs.IsContended(err) && ctx.Err() == nil
+		failed := err != nil && err != errBusy && !candidate.IsContended(err) && ctx.Err() == nil
 		w.counts.blocked.Store(failed)
 		switch {
 		case err == nil:
 			retries = 0
 			w.sleepUntil(ctx, w.next(w.known.Through))
 			continue
-		case runs.IsClosed(err):
+		case candidate.IsClosed(err):
 			return err
 		case failed && time.Since(logged) > time.Minute:
 			logged = time.Now()
@@ -78,32 +78,32 @@ func (w *worker) sleepUntil(ctx context.Context, tick time.Time) {
 // step does what is due. After nil, nothing is until the next tick.
 func (w *worker) step(ctx, work context.Context) error {
 	w.s.turns <- struct{}{} // those ahead end with ctx
-	lock, err := w.claim(ctx)
+	term, err := w.claim(ctx)
 	<-w.s.turns
-	if lock == nil {
+	if term == nil {
 		return err
 	}
-	defer lock.Unlock(ctx)
+	defer term.Release(ctx)
 	if err != nil || w.known.Outcome != runs.Running {
 		return err
 	}
-	return w.run(work, lock)
+	return w.run(work, term)
 }
 
-// claim takes the lease if something is due, and records the start of a run. The caller releases the Lock, also after an error.
-func (w *worker) claim(ctx context.Context) (*redlock.Lock, error) {
+// claim takes the lease if something is due, and records the start of a run. The caller releases the term, also after an error.
+func (w *worker) claim(ctx context.Context) (*candidate.Term, error) {
 	if due, err := w.read(ctx); !due {
 		return nil, err
 	}
 	if r := w.known; r.Outcome == runs.Running && w.s.now().Sub(r.Start).Abs() < w.s.cfg.LeaseDuration/30 {
 		return nil, errBusy // it has only just begun
 	}
-	lock := w.redis.NewLock(w.known.Fence)
-	if err := lock.TryLock(ctx); err != nil {
+	term, err := w.redis.Acquire(ctx, w.known.Fence)
+	if err != nil {
 		return nil, err
 	}
 	if due, err := w.read(ctx); !due {
-		return lock, err
+		return term, err
 	}
 	r, now := w.known, w.s.now().Round(0)
 	if r.Through.IsZero() { // a new job has no past
@@ -117,11 +117,11 @@ func (w *worker) claim(ctx context.Context) (*redlock.Lock, error) {
 		r.Through, r.LastMissed = p.lastMissed, p.lastMissed
 	}
 	if !p.run.IsZero() {
-		r = r.Begin(p.run, w.s.cfg.Identity, lock, now)
+		r = r.Begin(p.run, w.s.cfg.Identity, term.Epoch, now)
 	}
 	// Not with ctx: a start that is recorded must be followed by its run.
-	if err := runs.Write(context.WithoutCancel(ctx), lock, w.redis.LastRun, r); err != nil {
-		return lock, err
+	if err := w.redis.Write(context.WithoutCancel(ctx), term, r); err != nil {
+		return term, err
 	}
 	if p.abandon {
 		w.noteFailure(errAbandoned)
@@ -131,7 +131,7 @@ func (w *worker) claim(ctx context.Context) (*redlock.Lock, error) {
 		w.log.Error(errMissed, "Ticks were missed", "ticks", p.missed, "latest", p.lastMissed)
 	}
 	w.note(r)
-	return lock, nil
+	return term, nil
 }
 
 var errMissed = errors.New("a later tick is due, or the StartingDeadline has passed")
@@ -163,10 +163,10 @@ func (w *worker) noteFailure(err error) {
 }
 
 // run calls the job for the run that claim has recorded, and records its end.
-func (w *worker) run(work context.Context, lock *redlock.Lock) error {
+func (w *worker) run(work context.Context, term *candidate.Term) error {
 	r := w.known
 	w.counts.blocked.Store(false)
-	held, cancel := lock.Context(leadership.With(work, leadership.Term{Epoch: r.Fence}))
+	held, cancel := term.RunContext(work)
 	defer cancel()
 	ctx, cancel := context.WithTimeout(held, cmp.Or(w.Timeout, redlock.MaxExpiry))
 	defer cancel()
@@ -185,7 +185,7 @@ func (w *worker) run(work context.Context, lock *redlock.Lock) error {
 	if w.note(r.Finish(err, w.s.now())); err != nil {
 		w.noteFailure(err)
 	}
-	if err := runs.Write(context.WithoutCancel(work), lock, w.redis.LastRun, w.known); err != nil {
+	if err := w.redis.Write(context.WithoutCancel(work), term, w.known); err != nil {
 		w.log.Error(err, "The end of a run is not recorded: another replica may repeat it", "tick", r.Tick)
 		return errBusy
 	}

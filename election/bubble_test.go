@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 	"k8s.io/client-go/tools/leaderelection"
 
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -69,8 +70,8 @@ func (h *history) String() string {
 	return s
 }
 
-// candidate is an Elector with its own manager and network, like a separate process.
-type candidate struct {
+// replica is an Elector with its own manager and network, like a separate process.
+type replica struct {
 	*Elector
 	name string
 	link *bubble.Link
@@ -82,9 +83,9 @@ type candidate struct {
 
 // newCandidate returns a candidate for ns/name with client-go's durations. Its work runs until the context ends, and its
 // callbacks write into h. It is stopped when the test ends.
-func newCandidate(t *testing.T, h *history, server *miniredis.Miniredis, name string, change ...func(*Config)) *candidate {
+func newCandidate(t *testing.T, h *history, server *miniredis.Miniredis, name string, change ...func(*Config)) *replica {
 	t.Helper()
-	c := &candidate{name: name, link: bubble.NewLink(server)}
+	c := &replica{name: name, link: bubble.NewLink(server)}
 	rdb := c.link.Client(t)
 	m, err := redlock.NewSingle(rdb)
 	if err != nil {
@@ -122,7 +123,7 @@ func newCandidate(t *testing.T, h *history, server *miniredis.Miniredis, name st
 	return c
 }
 
-func (c *candidate) run() *candidate {
+func (c *replica) run() *replica {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	c.stop, c.done = cancel, make(chan struct{})
 	go func() {
@@ -133,7 +134,7 @@ func (c *candidate) run() *candidate {
 }
 
 // end stops the candidate and waits for its end.
-func (c *candidate) end() {
+func (c *replica) end() {
 	if c.done != nil {
 		c.stop(nil)
 		<-c.done
@@ -141,7 +142,7 @@ func (c *candidate) end() {
 }
 
 // leaders returns the candidates whose IsLeader is true.
-func leaders(cs ...*candidate) (names []string) {
+func leaders(cs ...*replica) (names []string) {
 	for _, c := range cs {
 		if c.IsLeader() {
 			names = append(names, c.name)
@@ -152,12 +153,9 @@ func leaders(cs ...*candidate) (names []string) {
 
 func readRecord(t *testing.T, m *redlock.Manager) (Leader, bool) {
 	t.Helper()
-	h, held, err := m.Holder(t.Context(), leaseKey)
+	h, err := candidate.Read(t.Context(), m, candidate.KeysOf("ns", "name"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !held {
-		return Leader{}, false
-	}
-	return leaderOf(h), true
+	return leaderOf(h), h.Held()
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/client-go/tools/leaderelection"
 
-	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -91,32 +90,16 @@ type Config struct {
 	Registerer prometheus.Registerer
 }
 
+// validate checks what the candidate does not.
 func (c Config) validate() error {
 	switch {
-	case c.Manager == nil:
-		return invalid("Manager", "nil", "the election needs it for its lease")
 	case c.Callbacks.OnStartedLeading == nil:
 		return invalid("Callbacks.OnStartedLeading", "nil", "it is required")
 	case c.Callbacks.OnStoppedLeading == nil:
 		return invalid("Callbacks.OnStoppedLeading", "nil", "it is required")
-	case c.FailureThreshold < 0:
-		return invalid("FailureThreshold", c.FailureThreshold, "it must not be negative")
-	case c.StopTimeout < 0:
-		return invalid("StopTimeout", c.StopTimeout, "it must not be negative")
-	case c.FenceFloor != nil && !c.hasEpochs():
-		return invalid("FenceFloor", "set", "with a Redlock Manager it needs QuorumFencing")
-	}
-	if why := record.CheckAdvertised(c.Advertise); why != "" {
-		return invalid("Advertise", fmt.Sprintf("%d bytes long", len(c.Advertise)), why)
-	}
-	if why := record.CheckIdentity(c.Identity, c.Advertise); why != "" {
-		return invalid("Identity", fmt.Sprintf("%d bytes long", len(c.Identity)), why)
 	}
 	return c.validateDurations()
 }
-
-// hasEpochs reports whether terms have epochs.
-func (c Config) hasEpochs() bool { return c.QuorumFencing || c.Manager.Mode() == redlock.ModeSingle }
 
 // jitterFactor is client-go's. RenewDeadline must leave time for a second attempt.
 const jitterFactor = leaderelection.JitterFactor

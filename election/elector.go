@@ -2,9 +2,7 @@ package election
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -12,82 +10,66 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/klog/v2"
 
-	"github.com/ndyakov/go-redlock/internal/health"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/leadermetrics"
-	"github.com/ndyakov/go-redlock/internal/leadership"
-	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// The causes with which the context of a term is cancelled: compare context.Cause with errors.Is.
+// The causes with which the context of a term is cancelled: compare context.Cause with errors.Is. The contexts of resourcelock,
+// redlockctrl and jobs have the same ones.
 var (
 	// ErrLost says that the lease was lost: another candidate may lead at any moment, or leads already.
 	// It is also redlock.ErrLockLost.
-	ErrLost = fmt.Errorf("leadership lost: %w", redlock.ErrLockLost)
+	ErrLost = candidate.ErrLost
 
 	// ErrSteppedDown says that StepDown or RequestStepDown was called. The lease is held until the work has returned.
-	ErrSteppedDown = errors.New("leader is stepping down")
+	ErrSteppedDown = candidate.ErrSteppedDown
 
 	// ErrUnhealthy says that Config.HealthCheck has failed too often. It is also ErrSteppedDown.
-	ErrUnhealthy = fmt.Errorf("%w: it is unhealthy", ErrSteppedDown)
+	ErrUnhealthy = candidate.ErrUnhealthy
 
 	// ErrStopping says that Run's context has ended. It wraps the cause of that context. The lease is held until the
 	// work has returned.
-	ErrStopping = errors.New("leader is stopping")
+	ErrStopping = candidate.ErrStopping
 )
 
 // Elector is one candidate of one election. It is safe for concurrent use. IsLeader, Epoch, Leader and Check answer
 // immediately, from memory.
 type Elector struct {
 	cfg       Config
-	candidate *record.Candidate
+	candidate *candidate.Candidate
 	lease     string // namespace/name
 	logger    logr.Logger
 	notifier  leaderNotifier
 	metrics   *leadermetrics.Metrics // nil without Config.Registerer
 
-	health  *health.Monitor // of the goroutine of Run
 	running atomic.Bool
 	term    atomic.Pointer[term]  // the latest of this candidate, which may have ended
 	failure atomic.Pointer[error] // of the last attempt
-
-	mu       sync.Mutex
-	observed observation
-
-	// uncertainSince is the AcquireTime of the first acquisition whose result is unknown, and uncertainUntil when the lease of the
-	// last one has expired. Only the goroutine of Run uses them.
-	uncertainSince, uncertainUntil time.Time
 }
 
 // New returns a candidate. It does nothing before Run. An error names the field of cfg and its value.
 func New(cfg Config) (*Elector, error) {
-	leadership.DefaultDurations(&cfg.LeaseDuration, &cfg.RenewDeadline, &cfg.RetryPeriod)
-	keys, err := record.NewKeys(cfg.Namespace, cfg.Name)
+	candidate.DefaultDurations(&cfg.LeaseDuration, &cfg.RenewDeadline, &cfg.RetryPeriod)
+	c, err := candidate.New(candidate.Config{
+		Manager: cfg.Manager, Namespace: cfg.Namespace, Name: cfg.Name, Identity: cfg.Identity, Advertise: cfg.Advertise,
+		QuorumFencing: cfg.QuorumFencing, FenceFloor: cfg.FenceFloor,
+		HealthCheck: cfg.HealthCheck, FailureThreshold: cfg.FailureThreshold, RetryPeriod: cfg.RetryPeriod, StopTimeout: cfg.StopTimeout,
+		Logger: cfg.Logger.WithValues("lease", klog.KRef(cfg.Namespace, cfg.Name)),
+	})
 	if err != nil {
 		return nil, fmt.Errorf("election: Config.%w", err)
-	}
-	if cfg.Identity == "" {
-		if cfg.Identity, err = record.DefaultIdentity(); err != nil {
-			return nil, fmt.Errorf("election: Config.%w", err)
-		}
 	}
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
+	cfg.Identity = c.Identity
 	e := &Elector{
-		cfg:      cfg,
-		lease:    cfg.Namespace + "/" + cfg.Name,
+		cfg: cfg, candidate: c, lease: c.Election, logger: c.Logger,
 		notifier: leaderNotifier{onLeader: cfg.OnLeader, onNewLeader: cfg.Callbacks.OnNewLeader},
-		logger:   cfg.Logger.WithValues("lease", klog.KRef(cfg.Namespace, cfg.Name), "identity", cfg.Identity),
 	}
-	e.candidate = record.NewCandidate(cfg.Manager, keys, cfg.hasEpochs(), cfg.FenceFloor, e.logger)
 	if cfg.Registerer != nil {
-		e.metrics = leadermetrics.New(e.lease, e.Stopping, func() *redlock.Lock {
-			if t := e.currentTerm(); t != nil {
-				return t.lock
-			}
-			return nil
-		})
+		e.metrics = leadermetrics.Attach(c)
 	}
 	return e, nil
 }
@@ -119,22 +101,18 @@ func (e *Elector) run(ctx context.Context, loop func(*redlock.Watch) error) erro
 	}
 	defer e.running.Store(false)
 	e.failure.Store(nil)
-	if err := e.metrics.Register(e.cfg.Registerer); err != nil {
-		return fmt.Errorf("election %s: Config.Registerer refuses the metrics: %w", e.lease, err)
+	if e.metrics != nil {
+		if err := e.cfg.Registerer.Register(e.metrics); err != nil {
+			return fmt.Errorf("election %s: Config.Registerer refuses the metrics: %w", e.lease, err)
+		}
+		defer e.cfg.Registerer.Unregister(e.metrics)
 	}
-	defer e.metrics.Unregister(e.cfg.Registerer)
 	defer e.notifier.drain(e.cfg.RetryPeriod)
-
-	e.health = health.Start(ctx, health.Config{Check: e.cfg.HealthCheck, Period: e.cfg.RetryPeriod, Threshold: e.cfg.FailureThreshold, Logger: e.logger})
-	defer e.health.Stop()
-	w := e.cfg.Manager.Watch(e.candidate.Keys.Lease)
+	defer e.candidate.Health.Start(ctx)()
+	w := candidate.Watch(e.cfg.Manager, e.candidate.Keys, e.cfg.RetryPeriod)
 	defer w.Close()
-	w.Poll, w.Metadata = pollEvery(e.cfg.RetryPeriod), true // the metadata contains what the leader advertises
 	return loop(w)
 }
-
-// pollEvery returns the redlock.Watch.Poll with which the lease is read at least every d: the Watch adds up to half of it.
-func pollEvery(d time.Duration) time.Duration { return d*2/3 + 1 }
 
 // Start calls Run, so that an Elector can be added to a controller-runtime manager.
 func (e *Elector) Start(ctx context.Context) error { return e.Run(ctx) }
@@ -152,7 +130,7 @@ func (e *Elector) IsLeader() bool { return e.currentTerm() != nil }
 // may have begun since the work was started.
 func (e *Elector) Epoch() uint64 {
 	if t := e.currentTerm(); t != nil {
-		return t.epoch
+		return t.Epoch
 	}
 	return 0
 }
@@ -161,7 +139,7 @@ func (e *Elector) Epoch() uint64 {
 // does not lead. Use it to tell another process for how long it can rely on this candidate.
 func (e *Elector) ValidUntil() time.Time {
 	if t := e.currentTerm(); t != nil {
-		return t.lock.ValidUntil()
+		return t.Lock.ValidUntil()
 	}
 	return time.Time{}
 }
@@ -180,7 +158,7 @@ func (e *Elector) Err() error {
 
 // currentTerm returns the term in which this candidate leads, or nil.
 func (e *Elector) currentTerm() *term {
-	if t := e.term.Load(); t != nil && t.isLeading() {
+	if t := e.term.Load(); t != nil && t.Leading() {
 		return t
 	}
 	return nil
@@ -190,11 +168,11 @@ func (e *Elector) currentTerm() *term {
 // candidate. Another leader may already have been replaced by one that this candidate has not observed yet.
 func (e *Elector) Leader() (identity string, epoch uint64) {
 	if t := e.currentTerm(); t != nil {
-		return e.cfg.Identity, t.epoch
+		return e.cfg.Identity, t.Epoch
 	}
-	o := e.lastObserved()
-	if o.vacant || e.isOwnTerm(o.leader) { // the end of its own term is noted a moment later
+	l := e.notifier.current()
+	if t := e.term.Load(); t != nil && l.isTerm(t) { // the end of its own term is noted a moment later
 		return "", 0
 	}
-	return o.leader.Identity, o.leader.Epoch
+	return l.Identity, l.Epoch
 }

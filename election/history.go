@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -18,7 +18,7 @@ func History(ctx context.Context, m *redlock.Manager, namespace, name string) ([
 	if m == nil {
 		return nil, errors.New("election: History needs a Manager, and it is nil")
 	}
-	keys, err := record.NewKeys(namespace, name)
+	keys, err := candidate.NewKeys(namespace, name)
 	if err != nil {
 		return nil, fmt.Errorf("election: %w", err)
 	}

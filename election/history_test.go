@@ -31,11 +31,11 @@ func TestHistorySaysWhyEachTermEnded(t *testing.T) {
 		server, _ := bubble.Redis(t)
 		reader := newCandidate(t, newHistory(), server, "reader").m
 		var cut time.Time
-		for i, end := range []func(*candidate){
-			func(*candidate) {},
-			func(c *candidate) { _ = c.StepDown(t.Context()) },
-			func(c *candidate) { c.link.Cut(); cut = time.Now() },
-			func(c *candidate) { server.Del(leaseKey); c.link.Cut() },
+		for i, end := range []func(*replica){
+			func(*replica) {},
+			func(c *replica) { _ = c.StepDown(t.Context()) },
+			func(c *replica) { c.link.Cut(); cut = time.Now() },
+			func(c *replica) { server.Del(leaseKey); c.link.Cut() },
 		} {
 			c := newCandidate(t, newHistory(), server, string(rune('a'+i))).run()
 			time.Sleep(time.Minute)
@@ -79,7 +79,7 @@ func TestHistoryIsBoundedAndCanBeTurnedOff(t *testing.T) {
 func TestHandoverGoesToTheNamedCandidateOrSoonToAnybody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := bubble.Redis(t)
-		var all []*candidate
+		var all []*replica
 		for _, name := range []string{"a", "web-10_x", "web-1_x", "b"} {
 			all = append(all, newCandidate(t, newHistory(), server, name).run())
 			synctest.Wait()

@@ -19,14 +19,14 @@ func TestCandidateDoesNotNameItselfAfterItsTerm(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(*Config)
-		end    func(*candidate, *miniredis.Miniredis)
+		end    func(*replica, *miniredis.Miniredis)
 	}{
 		{
 			"the lease is lost in an outage",
 			func(c *Config) {
 				c.Callbacks.OnStartedLeading = func(ctx context.Context) { <-ctx.Done(); time.Sleep(time.Minute) }
 			},
-			func(a *candidate, server *miniredis.Miniredis) {
+			func(a *replica, server *miniredis.Miniredis) {
 				a.link.Cut()
 				for a.IsLeader() {
 					time.Sleep(10 * time.Millisecond)
@@ -37,7 +37,7 @@ func TestCandidateDoesNotNameItselfAfterItsTerm(t *testing.T) {
 		{
 			"the lease is left to expire",
 			func(c *Config) { c.ReleaseOnCancel = false },
-			func(a *candidate, server *miniredis.Miniredis) { a.end(); a.run() },
+			func(a *replica, server *miniredis.Miniredis) { a.end(); a.run() },
 		},
 		{
 			"the log is blocked when the lease is lost",
@@ -48,7 +48,7 @@ func TestCandidateDoesNotNameItselfAfterItsTerm(t *testing.T) {
 					}
 				}, funcr.Options{})
 			},
-			func(a *candidate, server *miniredis.Miniredis) { server.Del(leaseKey); time.Sleep(3 * time.Second) },
+			func(a *replica, server *miniredis.Miniredis) { server.Del(leaseKey); time.Sleep(3 * time.Second) },
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -19,7 +19,7 @@ func TestFiftyCandidatesReplaceALeaderThatIsKilledEveryTwoSeconds(t *testing.T) 
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := bubble.Redis(t)
 		h := newHistory()
-		var all []*candidate
+		var all []*replica
 		for i := range 50 {
 			all = append(all, newCandidate(t, h, server, fmt.Sprint(i), func(c *Config) {
 				c.LeaseDuration, c.RenewDeadline, c.RetryPeriod = ttl, 700*time.Millisecond, 200*time.Millisecond
@@ -36,7 +36,7 @@ func TestFiftyCandidatesReplaceALeaderThatIsKilledEveryTwoSeconds(t *testing.T) 
 			if len(who) != 1 {
 				t.Fatalf("%v lead: %v", who, h)
 			}
-			i := slices.IndexFunc(all, func(c *candidate) bool { return c.name == who[0] })
+			i := slices.IndexFunc(all, func(c *replica) bool { return c.name == who[0] })
 			all[i].link.Silence()
 			terms := len(h.of("", "started"))
 			time.Sleep(ttl + 200*time.Millisecond)
@@ -66,7 +66,7 @@ func TestManyElectionsSurviveARestartOfRedis(t *testing.T) {
 			managers[p] = m
 			t.Cleanup(func() { _ = m.Close() })
 		}
-		var all [2][]*candidate
+		var all [2][]*replica
 		for p := range all {
 			for s := range shards {
 				all[p] = append(all[p], newCandidate(t, h, server, fmt.Sprint(p), func(c *Config) {

@@ -14,10 +14,10 @@ import (
 )
 
 func TestDeletedLeaseEndsTheTerm(t *testing.T) {
-	for name, deletes := range map[string]func(*testing.T, *candidate) error{
-		"key deleted":   func(t *testing.T, c *candidate) error { return c.link.Client(t).Del(t.Context(), leaseKey).Err() },
-		"all data lost": func(t *testing.T, c *candidate) error { return c.link.Client(t).FlushAll(t.Context()).Err() },
-		"taken by a replica": func(t *testing.T, c *candidate) error {
+	for name, deletes := range map[string]func(*testing.T, *replica) error{
+		"key deleted":   func(t *testing.T, c *replica) error { return c.link.Client(t).Del(t.Context(), leaseKey).Err() },
+		"all data lost": func(t *testing.T, c *replica) error { return c.link.Client(t).FlushAll(t.Context()).Err() },
+		"taken by a replica": func(t *testing.T, c *replica) error {
 			return c.link.Client(t).Set(t.Context(), leaseKey, "x", time.Second).Err()
 		},
 	} {
@@ -158,13 +158,13 @@ func TestFenceFloorThatHangsFailsTheAttempt(t *testing.T) {
 		a := newCandidate(t, newHistory(), server, "a", func(c *Config) {
 			c.FenceFloor = func(ctx context.Context) (uint64, error) { <-ctx.Done(); return 0, ctx.Err() }
 		})
-		_, err := a.tryAcquire(t.Context())
+		_, err := (&campaign{Elector: a.Elector, ctx: t.Context()}).attempt()
 		if err == nil || errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "Config.FenceFloor: no result") {
 			t.Errorf("the error is %v", err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := a.tryAcquire(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := (&campaign{Elector: a.Elector, ctx: ctx}).attempt(); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("with a context that ends the error is %v", err)
 		}
 	})

@@ -144,8 +144,8 @@ func TestMetricsFitIntoTheRegistryOfControllerRuntime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := e.metrics.Register(cfg.Registerer); err != nil {
+	if err := cfg.Registerer.Register(e.metrics); err != nil {
 		t.Error(err)
 	}
-	e.metrics.Unregister(cfg.Registerer)
+	cfg.Registerer.Unregister(e.metrics)
 }

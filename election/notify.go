@@ -11,8 +11,8 @@ import (
 // maxPending is the number of changes that wait for a slow callback. Then the oldest is dropped.
 const maxPending = 64
 
-// leaderNotifier calls OnLeader and OnNewLeader for every change of leader, in order. Its goroutine runs while there are
-// changes to report, so that nothing else waits for the callbacks. It is safe for concurrent use.
+// leaderNotifier knows who was last observed to lead, and calls OnLeader and OnNewLeader for every change, in order. Its goroutine
+// runs while there are changes to report, so that nothing else waits for the callbacks. It is safe for concurrent use.
 type leaderNotifier struct {
 	onLeader    func(Leader)          // may be nil
 	onNewLeader func(identity string) // may be nil
@@ -32,10 +32,34 @@ type leaderNotifier struct {
 func (n *leaderNotifier) notify(l Leader) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.onLeader == nil && n.onNewLeader == nil || !n.dropped && l.equal(n.latest) {
+	n.queue(l)
+}
+
+// advertise notifies of the value that t advertises, unless the end of t has been noted.
+func (n *leaderNotifier) advertise(t *term, value string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if l := n.latest; l.isTerm(t) {
+		l.Advertised = value
+		n.queue(l)
+	}
+}
+
+func (n *leaderNotifier) current() Leader {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.latest
+}
+
+// queue is notify for a caller that holds n.mu.
+func (n *leaderNotifier) queue(l Leader) {
+	if !n.dropped && l.equal(n.latest) {
 		return
 	}
 	n.latest, n.dropped = l, false
+	if n.onLeader == nil && n.onNewLeader == nil {
+		return
+	}
 	if len(n.pending) == maxPending {
 		n.pending = n.pending[1:]
 	}

@@ -49,7 +49,7 @@ func TestOnNewLeaderIsCalledInOrder(t *testing.T) {
 				h.add(name, leader, 0)
 			}
 		}
-		var all []*candidate
+		var all []*replica
 		for _, name := range []string{"a", "b", "c"} {
 			all = append(all, newCandidate(t, h, server, name, tells).run())
 		}

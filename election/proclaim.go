@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -18,8 +18,8 @@ import (
 // the value may or may not be stored. It returns ErrNotLeading when this candidate does not lead, and ErrLost when the lease is
 // lost. Concurrent calls are executed one after the other.
 func (e *Elector) Proclaim(ctx context.Context, value string) error {
-	if why := record.CheckAdvertised(value); why != "" {
-		return fmt.Errorf("election %s: value to proclaim is %d bytes long: %s", e.lease, len(value), why)
+	if err := candidate.CheckAdvertised("value to proclaim", value); err != nil {
+		return fmt.Errorf("election %s: %w", e.lease, err)
 	}
 	t := e.currentTerm()
 	if t == nil {
@@ -32,10 +32,10 @@ func (e *Elector) Proclaim(ctx context.Context, value string) error {
 		return ctx.Err()
 	}
 	for last := error(nil); ; {
-		err := t.lock.SetMetadata(ctx, record.Encode(t.record, value))
+		err := t.Proclaim(ctx, value)
 		switch {
 		case err == nil:
-			e.noteAdvertised(t, value)
+			e.notifier.advertise(t, value)
 			return nil
 		case ctx.Err() != nil:
 			return e.interrupted(ctx, last)
@@ -48,8 +48,8 @@ func (e *Elector) Proclaim(ctx context.Context, value string) error {
 		}
 		last = err
 		select {
-		case <-time.After(jittered(e.cfg.RetryPeriod)):
-		case <-t.lock.Lost():
+		case <-time.After(candidate.RetryAfter(e.cfg.RetryPeriod)):
+		case <-t.Lock.Lost():
 		case <-ctx.Done():
 		}
 	}

@@ -111,8 +111,8 @@ func TestConcurrentProclaimsLeaveOneValueEverywhere(t *testing.T) {
 			})
 		}
 		wg.Wait()
-		if l, _ := readRecord(t, a.m); l.Advertised != a.lastObserved().leader.Advertised {
-			t.Errorf("the lease says %q, and the leader thinks %q", l.Advertised, a.lastObserved().leader.Advertised)
+		if l, _ := readRecord(t, a.m); l.Advertised != a.notifier.current().Advertised {
+			t.Errorf("the lease says %q, and the leader thinks %q", l.Advertised, a.notifier.current().Advertised)
 		}
 	})
 }

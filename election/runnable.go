@@ -121,7 +121,7 @@ func (r *ElectedRunnable) leadOnce(ctx context.Context, w *redlock.Watch, early 
 			withdraw()
 		}
 	})
-	if !r.restarts && ctx.Err() == nil && t.returned.Err() == nil { // a manager that is stopping waits for the work
+	if !r.restarts && ctx.Err() == nil && t.Returned().Err() == nil { // a manager that is stopping waits for the work
 		early <- fmt.Errorf("election %s: %w, and the work may still run", r.lease, ErrLost)
 	}
 	r.waitUntilEligible(candidature, w, t)

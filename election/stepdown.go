@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -28,8 +28,7 @@ func (e *Elector) StepDown(ctx context.Context) error {
 	if t == nil {
 		return fmt.Errorf("election %s: %w", e.lease, ErrNotLeading)
 	}
-	t.steppedDown.Store(true)
-	t.cancel(ErrSteppedDown)
+	t.Stop(ErrSteppedDown)
 	select {
 	case <-t.done:
 		return t.err
@@ -56,7 +55,7 @@ func RequestHandover(ctx context.Context, m *redlock.Manager, namespace, name, s
 	if m == nil {
 		return errors.New("election: RequestStepDown needs a Manager, and it is nil")
 	}
-	keys, err := record.NewKeys(namespace, name)
+	keys, err := candidate.NewKeys(namespace, name)
 	if err != nil {
 		return fmt.Errorf("election: %w", err)
 	}

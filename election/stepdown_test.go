@@ -198,9 +198,9 @@ func TestRequestStepDownReturnsWhyItFailed(t *testing.T) {
 
 // Its context ended before the request, without ReleaseOnCancel, and its work takes another ten seconds.
 func TestLeaderThatIsStoppingStepsDown(t *testing.T) {
-	for name, stepDown := range map[string]func(t *testing.T, a *candidate) error{
-		"StepDown": func(t *testing.T, a *candidate) error { return a.StepDown(t.Context()) },
-		"RequestStepDown": func(t *testing.T, a *candidate) error {
+	for name, stepDown := range map[string]func(t *testing.T, a *replica) error{
+		"StepDown": func(t *testing.T, a *replica) error { return a.StepDown(t.Context()) },
+		"RequestStepDown": func(t *testing.T, a *replica) error {
 			defer func() { <-a.done }()
 			return RequestStepDown(t.Context(), a.m, "ns", "name")
 		},

@@ -85,10 +85,7 @@ func testRedlock(t *testing.T, epochs bool) {
 		if started := h.of("b", "started"); len(started) != 1 || started[0].at-begin > 50*time.Millisecond {
 			t.Fatalf("b did not take over at once, a was stopped at %v: %v", begin, h)
 		}
-		if held, _, err := b.readHolder(t.Context()); !held || err != nil {
-			t.Fatal(held, err)
-		}
-		if l := b.lastObserved().leader; l.Identity != "b" || l.Transitions != 1 || l.Epoch != epoch(2) {
+		if l, _ := readRecord(t, b.m); l.Identity != "b" || l.Transitions != 1 || l.Epoch != epoch(2) {
 			t.Errorf("the record says %+v", l)
 		}
 		linksOfB[1].Cut() // the majority
@@ -109,7 +106,7 @@ func threeServers(t *testing.T) (servers []*miniredis.Miniredis) {
 	return servers
 }
 
-func newRedlockCandidate(t *testing.T, h *history, servers []*miniredis.Miniredis, name string, epochs bool) (*candidate, []*bubble.Link) {
+func newRedlockCandidate(t *testing.T, h *history, servers []*miniredis.Miniredis, name string, epochs bool) (*replica, []*bubble.Link) {
 	t.Helper()
 	var nodes []redlock.Node
 	var links []*bubble.Link

@@ -4,20 +4,15 @@ import (
 	"context"
 	"time"
 
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-const (
-	// watchPoll is the time between two reads where releases cannot be received.
-	watchPoll = 2 * time.Second
+// maxHeldWait is the longest time between two reads while somebody leads. It matters for a key that does not expire.
+const maxHeldWait = time.Minute
 
-	// maxVacantWait is the longest time between two reads while nobody leads: an acquisition is not published.
-	maxVacantWait = time.Second
-
-	// maxHeldWait is the longest time between two reads while somebody leads. It matters for a key that does not expire.
-	maxHeldWait = time.Minute
-)
+// maxVacantWait is the longest time between two reads while nobody leads: an acquisition is not published.
+const maxVacantWait = time.Second
 
 // Watch returns a channel that receives the current leader of an election at once, and then every change: another term,
 // another advertised value, and the zero Leader when nobody leads. It does not take part in the election. A slow reader
@@ -30,14 +25,14 @@ const (
 // The channel is closed when ctx ends or m is closed, and immediately if m is nil or the name is not valid.
 func Watch(ctx context.Context, m *redlock.Manager, namespace, name string) <-chan Leader {
 	out := make(chan Leader, 1)
-	keys, err := record.NewKeys(namespace, name)
+	keys, err := candidate.NewKeys(namespace, name)
 	if err != nil || m == nil {
 		close(out)
 		return out
 	}
 	go func() {
 		defer close(out)
-		watch(ctx, m, keys.Lease, func(l Leader) {
+		watch(ctx, m, keys, func(l Leader) {
 			select {
 			case <-out: // not received yet, and out of date
 			default:
@@ -48,30 +43,16 @@ func Watch(ctx context.Context, m *redlock.Manager, namespace, name string) <-ch
 	return out
 }
 
-func watch(ctx context.Context, m *redlock.Manager, key string, send func(Leader)) {
-	w := m.Watch(key)
+func watch(ctx context.Context, m *redlock.Manager, keys candidate.Keys, send func(Leader)) {
+	w := candidate.Watch(m, keys, candidate.DefaultRetryPeriod)
 	defer w.Close()
-	w.Poll, w.Metadata = pollEvery(watchPoll), true
-	var last Leader
-	vacantWait := time.Duration(0)
-	for first := true; ; {
-		h, held, err := m.Holder(ctx, key)
-		wait := maxVacantWait
-		if err == nil {
-			l := Leader{}
-			if held {
-				l, wait, vacantWait = leaderOf(h), min(h.TTL, maxHeldWait), 0
-			} else {
-				vacantWait = min(2*vacantWait+5*time.Millisecond, maxVacantWait)
-				wait = vacantWait
-			}
-			if first || !l.equal(last) {
-				send(l)
-			}
-			first, last = false, l
+	var last *Leader
+	_ = candidate.Follow(ctx, w, maxHeldWait, maxVacantWait, func() (candidate.Holder, error) {
+		h, err := candidate.Read(ctx, m, keys)
+		if l := leaderOf(h); err == nil && (last == nil || !l.equal(*last)) {
+			last = &l
+			send(l)
 		}
-		if w.Wait(ctx, wait) != nil {
-			return
-		}
-	}
+		return h, err
+	})
 }

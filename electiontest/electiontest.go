@@ -21,8 +21,8 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/memredis"
-	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -82,7 +82,7 @@ func (r *Redis) Mend() { r.link.Mend() }
 // LoseLease deletes the lease of an election. Its leader learns of that with its next renewal.
 func (r *Redis) LoseLease(namespace, name string) {
 	r.t.Helper()
-	keys, err := record.NewKeys(namespace, name)
+	keys, err := candidate.NewKeys(namespace, name)
 	r.check(err)
 	if !r.server.Del(keys.Lease) {
 		r.t.Fatalf("electiontest: nobody leads %s/%s: call AwaitLeader first", namespace, name)

@@ -16,7 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/ndyakov/go-redlock/internal/leadership"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 const (
@@ -30,12 +30,12 @@ const (
 // electionAnnotation names the election to which the epoch of an object belongs.
 func (f Fence) electionAnnotation() string { return f.annotation() + "-of" }
 
-// termOf returns the term that has this epoch, or the zero Term if it is unknown or cannot be stamped.
-func (c *Client) termOf(ctx context.Context, epoch uint64) leadership.Term {
-	if t := leadership.From(ctx); t.Epoch == epoch && len(validation.IsQualifiedName(c.fence.electionAnnotation())) == 0 {
+// termOf returns the term that has this epoch, or an empty Term if it is unknown or cannot be stamped.
+func (c *Client) termOf(ctx context.Context, epoch uint64) *candidate.Term {
+	if t := candidate.From(ctx); t.Epoch == epoch && len(validation.IsQualifiedName(c.fence.electionAnnotation())) == 0 {
 		return t
 	}
-	return leadership.Term{}
+	return new(candidate.Term)
 }
 
 // stamps returns the annotations for a write.

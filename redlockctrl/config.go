@@ -18,12 +18,13 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"time"
 
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/ndyakov/go-redlock/connect"
-	"github.com/ndyakov/go-redlock/internal/leadership"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/textfile"
 )
 
@@ -45,6 +46,13 @@ type Config struct {
 	// Identity, Advertise and FenceFloor are those of resourcelock.Config.
 	Identity, Advertise string
 	FenceFloor          func(context.Context) (uint64, error)
+
+	// HealthCheck, FailureThreshold and StopTimeout are those of resourcelock.Config. An unhealthy leader stops its manager, whose
+	// Start returns election.ErrUnhealthy. A StopTimeout adds the liveness check "redis-election". Without an address of Redis they
+	// have no effect.
+	HealthCheck      func(context.Context) error
+	FailureThreshold int
+	StopTimeout      time.Duration
 
 	// FlagName is the name of the flag for the address, and the beginning of the others. Default: leader-elect-redis.
 	FlagName string
@@ -86,7 +94,7 @@ func complete(o *manager.Options) error {
 		o.LeaderElectionNamespace = textfile.Trim(namespace)
 	}
 	lease, renew, retry := ptr.Deref(o.LeaseDuration, 0), ptr.Deref(o.RenewDeadline, 0), ptr.Deref(o.RetryPeriod, 0)
-	leadership.DefaultDurations(&lease, &renew, &retry)
+	candidate.DefaultDurations(&lease, &renew, &retry)
 	o.LeaseDuration, o.RenewDeadline, o.RetryPeriod = &lease, &renew, &retry
 	o.LeaderElection = true // whoever names a Redis does not want all replicas to work
 	return nil

@@ -76,6 +76,7 @@ func (m *Manager) buildOnRedis(c Config, cluster *rest.Config, o manager.Options
 		Manager: m.Redis.Manager, Namespace: o.LeaderElectionNamespace, Name: cmp.Or(c.Name, o.LeaderElectionID),
 		Identity: c.Identity, Advertise: c.Advertise, LeaseDuration: *o.LeaseDuration, Logger: logger,
 		QuorumFencing: true, FenceFloor: c.FenceFloor, FastHandover: !c.AndLease,
+		HealthCheck: c.HealthCheck, FailureThreshold: c.FailureThreshold, StopTimeout: c.StopTimeout,
 	}
 	if m.Lock, err = resourcelock.New(lock); err != nil {
 		return err
@@ -91,8 +92,13 @@ func (m *Manager) buildOnRedis(c Config, cluster *rest.Config, o manager.Options
 		return err
 	}
 	logger.Info("Electing in Redis", "redis", m.Redis.String(), "lease", m.Lock.Describe(), "volatile", c.Redis.Manager.Volatile, "andLease", c.AndLease)
-	return errors.Join(m.Add(m.Lock), m.Add(ready), m.AddReadyzCheck("redis-election", ready.check))
+	if c.StopTimeout > 0 {
+		err = m.AddHealthzCheck(checkName, m.Lock.Check)
+	}
+	return errors.Join(err, m.Add(m.Lock), m.Add(ready), m.AddReadyzCheck(checkName, ready.check))
 }
+
+const checkName = "redis-election"
 
 // baseContext returns contexts that end with the lease, and keep what the user's have.
 func baseContext(lock *resourcelock.Lock, user manager.BaseContextFunc) manager.BaseContextFunc {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
@@ -40,10 +40,8 @@ func (r *readiness) Start(ctx context.Context) error {
 func (r *readiness) probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, r.lock.LeaseDuration)
 	defer cancel()
-	keys, err := record.NewKeys(r.lock.Namespace, r.lock.Name)
-	if err == nil {
-		err = r.lock.Manager.Probe(ctx, keys.Lease, keys.Epoch)
-	}
+	keys := candidate.KeysOf(r.lock.Namespace, r.lock.Name)
+	err := r.lock.Manager.Probe(ctx, keys.Lease, keys.Epoch)
 	if err == nil && r.lock.FenceFloor != nil {
 		_, err = r.lock.FenceFloor(ctx)
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/go-logr/logr"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/leadermetrics"
-	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -51,6 +51,16 @@ type Config struct {
 	// the highest one that this lock has observed. With a Redlock Manager it needs QuorumFencing.
 	FenceFloor func(context.Context) (uint64, error)
 
+	// HealthCheck decides whether this candidate may lead, as in election.Config. It runs while a context of Lock.Context lasts, or
+	// after mgr.Add(lock): every 2s, or more often with a LeaseDuration of 10s or less. A candidate stays out until it passes. After
+	// FailureThreshold failures in a row, by default 3, a leader steps down with election.ErrUnhealthy. Optional.
+	HealthCheck      func(context.Context) error
+	FailureThreshold int
+
+	// StopTimeout is how long a manager that stops may take until its elector has stopped leading. Then Lock.Check fails, so that a
+	// liveness probe ends the process. By default there is no limit, and more than a LeaseDuration is logged.
+	StopTimeout time.Duration
+
 	// FastHandover makes Get wait for a change of leader when a follower asks again about a leader that it knows. An unmodified
 	// LeaderElector then takes over within milliseconds instead of at its next RetryPeriod. After a change of leader the elector
 	// reads the lease again one RetryPeriod later, and waits from then on; the election package has no such gap. Get waits only if
@@ -61,50 +71,23 @@ type Config struct {
 
 // New returns a lock. It does no I/O. An error names the field of cfg and its value.
 func New(cfg Config) (*Lock, error) {
-	keys, err := cfg.check()
+	lease, renewDeadline, retryPeriod := cfg.LeaseDuration, time.Duration(0), time.Duration(0)
+	candidate.DefaultDurations(&lease, &renewDeadline, &retryPeriod) // client-go does not tell its RetryPeriod
+	c, err := candidate.New(candidate.Config{
+		Manager: cfg.Manager, Namespace: cfg.Namespace, Name: cfg.Name, Identity: cfg.Identity, Advertise: cfg.Advertise,
+		QuorumFencing: cfg.QuorumFencing, FenceFloor: cfg.FenceFloor,
+		HealthCheck: cfg.HealthCheck, FailureThreshold: cfg.FailureThreshold, RetryPeriod: retryPeriod, StopTimeout: cfg.StopTimeout,
+		Logger: cfg.Logger.WithValues("lease", cfg.Namespace+"/"+cfg.Name),
+	})
 	if err != nil {
 		return nil, fmt.Errorf("resourcelock: Config.%w", err)
 	}
-	if cfg.Identity == "" {
-		if cfg.Identity, err = record.DefaultIdentity(); err != nil {
-			return nil, fmt.Errorf("resourcelock: Config.%w", err)
-		}
+	if err := cfg.checkTTL(cfg.LeaseDuration); err != nil && cfg.LeaseDuration != 0 {
+		return nil, fmt.Errorf("resourcelock: Config.LeaseDuration is %v: %w", cfg.LeaseDuration, err)
 	}
-	l := &Lock{cfg: cfg, transitions: -1}
-	l.contexts = make(map[*workContext]struct{})
-	l.metrics = leadermetrics.New(l.Describe(), nil, l.leadingLock)
-	l.log = cfg.Logger.WithValues("lease", l.Describe(), "identity", cfg.Identity)
-	l.candidate = record.NewCandidate(cfg.Manager, keys, cfg.hasEpochs(), cfg.FenceFloor, l.log)
-	return l, nil
+	cfg.Identity = c.Identity
+	return &Lock{cfg: cfg, candidate: c, metrics: leadermetrics.Attach(c), contexts: make(map[*workContext]struct{})}, nil
 }
-
-func (c Config) check() (record.Keys, error) {
-	if c.Manager == nil {
-		return record.Keys{}, fmt.Errorf("Manager is nil: the lock needs it for its lease")
-	}
-	keys, err := record.NewKeys(c.Namespace, c.Name)
-	if err != nil {
-		return record.Keys{}, err
-	}
-	if why := record.CheckAdvertised(c.Advertise); why != "" {
-		return record.Keys{}, fmt.Errorf("Advertise is %d bytes long: %s", len(c.Advertise), why)
-	}
-	if why := record.CheckIdentity(c.Identity, c.Advertise); why != "" {
-		return record.Keys{}, fmt.Errorf("Identity is %d bytes long: %s", len(c.Identity), why)
-	}
-	if c.LeaseDuration != 0 {
-		if err := c.checkTTL(c.LeaseDuration); err != nil {
-			return record.Keys{}, fmt.Errorf("LeaseDuration is %v: %w", c.LeaseDuration, err)
-		}
-	}
-	if c.FenceFloor != nil && !c.hasEpochs() {
-		return record.Keys{}, fmt.Errorf("FenceFloor is set: with a Redlock Manager it needs QuorumFencing")
-	}
-	return keys, nil
-}
-
-// hasEpochs reports whether terms have epochs.
-func (c Config) hasEpochs() bool { return c.QuorumFencing || c.Manager.Mode() == redlock.ModeSingle }
 
 func (c Config) checkTTL(ttl time.Duration) error {
 	if ttl < time.Millisecond || ttl > redlock.MaxExpiry {
@@ -116,7 +99,7 @@ func (c Config) checkTTL(ttl time.Duration) error {
 	return nil
 }
 
-// ttl returns the TTL for an acquisition or a renewal, given the elector's record.
+// ttl returns the TTL of a new term, given the elector's record.
 func (c Config) ttl(want rl.LeaderElectionRecord) (time.Duration, error) {
 	if elector := time.Duration(want.LeaseDurationSeconds) * time.Second; c.LeaseDuration != 0 {
 		if c.LeaseDuration < elector { // the lease could expire between two renewals

@@ -4,21 +4,27 @@ import (
 	"context"
 	"errors"
 
-	"github.com/ndyakov/go-redlock/internal/leadership"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
 // Context returns a copy of parent for one LeaderElector.Run. It is cancelled
-//   - with the cause redlock.ErrLockLost when the lease is lost, so that the elector stops leading at once, and not at its
-//     RenewDeadline; and when the elector stops leading without a release;
-//   - with the cause ErrSteppedDown when the leader was asked to step down, so that an elector with ReleaseOnCancel hands over;
+//   - with the cause election.ErrLost, which is also redlock.ErrLockLost, when the lease is lost, so that the elector stops leading
+//     at once, and not at its RenewDeadline; and when the elector stops leading without a release;
+//   - with the cause ErrSteppedDown when the leader was asked to step down or is unhealthy, so that an elector with
+//     ReleaseOnCancel hands over;
 //   - with the cause redlock.ErrNotHeld before the lease is released. client-go may release it while the work is still running.
 //
 // A lease that the elector has acquired without leading, as in a MultiLock that lacks the other one, does not cancel it.
 //
 // Once the elector leads, election.EpochFrom returns the epoch of its term. The CancelFunc releases the resources of the context.
 func (l *Lock) Context(parent context.Context) (context.Context, context.CancelFunc) {
-	return l.newContext(parent, nil)
+	ctx, cancel := l.newContext(parent, nil)
+	stopChecking := l.candidate.Health.Start(ctx)
+	return ctx, func() {
+		cancel()
+		stopChecking()
+	}
 }
 
 // BaseContext is for manager.Options.BaseContext of controller-runtime: it ends the contexts of all Runnables as soon as the
@@ -34,13 +40,17 @@ func (l *Lock) BaseContextFrom(parent context.Context) context.Context {
 }
 
 // Start implements a controller-runtime Runnable: after mgr.Add(lock) the manager stops as soon as the lease of a leader is
-// lost. Start returns redlock.ErrLockLost then, ErrSteppedDown when the leader was asked to step down, and nil when ctx ends.
+// lost. Start returns election.ErrLost then, ErrSteppedDown when the leader steps down, and nil when ctx ends.
 func (l *Lock) Start(ctx context.Context) error {
 	ctx, cancel := l.newContext(ctx, redlock.ErrNotHeld)
 	defer cancel()
+	defer l.candidate.Health.Start(ctx)()
 	<-ctx.Done()
 	if cause := context.Cause(ctx); errors.Is(cause, redlock.ErrLockLost) || errors.Is(cause, ErrSteppedDown) {
 		return l.wrap("leading", cause)
+	}
+	if t := l.candidate.Leading(); t != nil { // the manager stops, and the StopTimeout begins
+		t.Stop(candidate.ErrStopping)
 	}
 	return nil
 }
@@ -50,7 +60,7 @@ func (l *Lock) NeedLeaderElection() bool { return false }
 
 // workContext is the context of work that belongs to the current term, or to the next.
 type workContext struct {
-	leadership.Pending
+	candidate.Pending
 	cancel   context.CancelCauseFunc
 	survives error // a cause that does not end it, or nil
 }
@@ -62,12 +72,12 @@ func (l *Lock) newContext(parent context.Context, survives error) (context.Conte
 	defer l.mu.Unlock()
 	l.endsWork.Store(true)
 	if t := l.term; t != nil && t.led && !t.held() {
-		cancel(redlock.ErrLockLost)
+		cancel(candidate.ErrLost)
 		return ctx, func() {}
 	}
-	work := &workContext{Pending: leadership.Pending{Context: ctx}, cancel: cancel, survives: survives}
+	work := &workContext{Pending: candidate.Pending{Context: ctx}, cancel: cancel, survives: survives}
 	if t := l.term; t != nil && t.led {
-		work.Begin(l.describeTerm(t))
+		work.Begin(t.Term)
 	}
 	l.contexts[work] = struct{}{}
 	return work, func() {
@@ -91,13 +101,9 @@ func (l *Lock) cancelContexts(t *term, cause error) bool {
 
 func (l *Lock) cancelContextsLocked(cause error) {
 	for work := range l.contexts {
-		if cause != work.survives {
+		if !errors.Is(cause, work.survives) {
 			work.cancel(cause)
 			delete(l.contexts, work)
 		}
 	}
-}
-
-func (l *Lock) describeTerm(t *term) leadership.Term {
-	return leadership.Term{Epoch: t.lock.FencingToken(), Election: l.Describe(), Lock: t.lock}
 }

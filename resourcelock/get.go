@@ -1,6 +1,7 @@
 package resourcelock
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"math"
@@ -12,15 +13,14 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
-	"github.com/ndyakov/go-redlock/internal/record"
-	"github.com/ndyakov/go-redlock/redlock"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 // observation is the state of the lease at one read.
 type observation struct {
-	record rl.LeaderElectionRecord
+	holder candidate.Holder
+	record rl.LeaderElectionRecord // for client-go
 	raw    []byte
-	epoch  uint64
 	ours   bool
 
 	readAt            time.Time
@@ -30,13 +30,11 @@ type observation struct {
 }
 
 // heldByOther reports whether another candidate holds the lease.
-func (o *observation) heldByOther() bool { return o != nil && !o.ours && o.record.HolderIdentity != "" }
+func (o *observation) heldByOther() bool { return o != nil && !o.ours && o.holder.Held() }
 
 // sameTerm reports whether both show the same acquisition.
 func (o *observation) sameTerm(other *observation) bool {
-	return o != nil && other != nil && o.ours == other.ours && o.record.HolderIdentity != "" &&
-		o.record.HolderIdentity == other.record.HolderIdentity && o.epoch == other.epoch &&
-		o.record.AcquireTime.Equal(&other.record.AcquireTime)
+	return o != nil && other != nil && o.ours == other.ours && o.holder.Held() && o.holder.SameTerm(other.holder)
 }
 
 // sameWrite reports whether the lease was not renewed between two observations of one term: their ranges for the expiry
@@ -81,16 +79,16 @@ func (l *Lock) observe(ctx context.Context) (*observation, error) {
 	t := l.currentTerm()
 	if t.held() {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, t.lock.ValidUntil())
+		ctx, cancel = context.WithDeadline(ctx, t.Lock.ValidUntil())
 		defer cancel()
 	}
 	before := time.Now()
-	h, held, err := l.readHolder(ctx)
+	h, err := l.readHolder(ctx)
 	if err != nil {
 		return nil, l.wrap("reading", err)
 	}
-	if !held {
-		return l.observeVacancy(ctx)
+	if !h.Held() {
+		return l.observeVacancy(ctx, t)
 	}
 	o := l.newObservation(h, t)
 	o.readAt = before
@@ -101,34 +99,36 @@ func (l *Lock) observe(ctx context.Context) (*observation, error) {
 
 // readHolder reads the lease. A lock delay needs a TTL, and client-go tells its own only when it tries to acquire. Until then that
 // of the holder counts.
-func (l *Lock) readHolder(ctx context.Context) (redlock.Holder, bool, error) {
+func (l *Lock) readHolder(ctx context.Context) (candidate.Holder, error) {
 	l.mu.Lock()
 	ttl := max(l.cfg.LeaseDuration, l.electorTTL, l.holderTTL)
 	l.mu.Unlock()
 	if ttl == 0 {
-		h, held, err := l.cfg.Manager.Holder(ctx, l.candidate.Keys.Lease)
-		if ttl = time.Duration(record.Decode(h, 0).LeaseDurationSeconds) * time.Second; !held || l.cfg.checkTTL(ttl) != nil {
-			return h, held, err
+		h, err := candidate.Read(ctx, l.cfg.Manager, l.candidate.Keys)
+		if ttl = h.LeaseDuration(); l.cfg.checkTTL(ttl) != nil {
+			return h, err
 		}
 	}
-	return l.candidate.Holder(ctx, ttl)
+	return l.candidate.Read(ctx, ttl)
 }
 
 // newObservation returns the observation of a holder. t is the current term of this candidate, or nil. The lease is ours if t
 // holds it, and not because it has our identity, which an earlier process may have used.
-func (l *Lock) newObservation(h redlock.Holder, t *term) *observation {
-	o := &observation{epoch: h.FencingToken, ttl: l.cfg.LeaseDuration, record: *record.Decode(h, l.cfg.LeaseDuration)}
-	r := &o.record
-	if o.ttl == 0 {
-		o.ttl = time.Duration(r.LeaseDurationSeconds) * time.Second
+func (l *Lock) newObservation(h candidate.Holder, t *term) *observation {
+	o := &observation{holder: h, ours: t.held() && h.SameTerm(t.Holder()), ttl: cmp.Or(l.cfg.LeaseDuration, h.LeaseDuration())}
+	o.record = rl.LeaderElectionRecord{
+		HolderIdentity:       h.HolderIdentity,
+		LeaseDurationSeconds: h.LeaseDurationSeconds,
+		AcquireTime:          metav1.NewTime(h.AcquireTime),
+		LeaderTransitions:    h.LeaderTransitions,
+		Strategy:             coordinationv1.CoordinatedLeaseStrategy(h.Strategy),
+		PreferredHolder:      h.PreferredHolder,
 	}
-	o.ours = t.held() && h.FencingToken == t.lock.FencingToken() &&
-		r.HolderIdentity == t.record.HolderIdentity && r.AcquireTime.Unix() == t.record.AcquireTime.Unix()
-	if !o.ours && r.HolderIdentity == l.cfg.Identity {
-		r.HolderIdentity += " (another process)"
+	if !o.ours && h.HolderIdentity == l.cfg.Identity {
+		o.record.HolderIdentity += " (another process)"
 	}
-	if r.LeaseDurationSeconds <= 0 { // without a record; with 0 client-go would try to acquire the lease all the time
-		r.LeaseDurationSeconds = int(min(math.Ceil(h.TTL.Seconds()), math.MaxInt32))
+	if h.LeaseDurationSeconds <= 0 { // without a record; with 0 client-go would try to acquire the lease all the time
+		o.record.LeaseDurationSeconds = int(min(math.Ceil(cmp.Or(l.cfg.LeaseDuration, h.TTL).Seconds()), math.MaxInt32))
 	}
 	return o
 }
@@ -140,9 +140,9 @@ func (o *observation) setExpiry(before time.Time, ttl time.Duration) {
 
 // noteHolder remembers what o shows of the election, and completes o for client-go.
 func (l *Lock) noteHolder(o *observation) {
+	l.candidate.Observe(o.holder)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.noteTerm(o.record, o.epoch)
 	if l.cfg.checkTTL(o.ttl) == nil {
 		l.holderTTL = o.ttl
 	}
@@ -162,30 +162,28 @@ func (o *observation) encode() {
 		rl.LeaderElectionRecord
 		Epoch  uint64    `json:"epoch,omitempty"`
 		Expiry time.Time `json:"expiry,omitzero"`
-	}{o.record, o.epoch, o.reportedExpiry})
+	}{o.record, o.holder.Epoch, o.reportedExpiry})
 	if err != nil {
 		panic(err) // strings, numbers and times can always be encoded
 	}
 }
 
-// observeVacancy returns the observation of a free lease: a record as the last holder's release would leave it.
-func (l *Lock) observeVacancy(ctx context.Context) (*observation, error) {
-	last := uint64(0)
-	if l.cfg.hasEpochs() {
-		var err error
-		if last, err = l.cfg.Manager.LastToken(ctx, l.candidate.Keys.Epoch); err != nil {
+// observeVacancy returns the observation of a free lease: a record as the last holder's release would leave it. An unhealthy
+// candidate gets an error instead, because it would first take the other lock of a MultiLock, and keep it from those that work.
+func (l *Lock) observeVacancy(ctx context.Context, t *term) (*observation, error) {
+	if t == nil {
+		if err := l.awaitHealth(ctx); err != nil {
 			return nil, l.wrap("reading", err)
 		}
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if last > 0 {
-		l.transitions = record.Transitions(last, max(l.transitions, 0))
+	transitions, err := l.candidate.ReadTransitions(ctx)
+	if err != nil {
+		return nil, l.wrap("reading", err)
 	}
-	if l.transitions < 0 {
+	if transitions < 0 {
 		return nil, apierrors.NewNotFound(resource, l.cfg.Name)
 	}
-	o := &observation{record: rl.LeaderElectionRecord{LeaseDurationSeconds: 1, LeaderTransitions: l.transitions}}
+	o := &observation{record: rl.LeaderElectionRecord{LeaseDurationSeconds: 1, LeaderTransitions: transitions}}
 	o.encode()
 	return o, nil
 }

@@ -3,19 +3,19 @@ package resourcelock
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/leadermetrics"
-	"github.com/ndyakov/go-redlock/internal/record"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -23,8 +23,7 @@ import (
 // LeaderElector or manager. It is safe for concurrent use.
 type Lock struct {
 	cfg       Config
-	candidate *record.Candidate
-	log       logr.Logger
+	candidate *candidate.Candidate
 	metrics   *leadermetrics.Metrics
 
 	endsWork atomic.Bool          // Context, BaseContext or Start is in use
@@ -33,10 +32,8 @@ type Lock struct {
 	mu          sync.Mutex                // never held across the network
 	term        *term                     // the current one, or a lost one in which the elector has not stopped leading yet
 	contexts    map[*workContext]struct{} // that have not ended
-	lastTerm    string                    // who was last observed to lead, and since when
 	electorTTL  time.Duration             // of the last attempt to acquire
 	holderTTL   time.Duration             // of the last observed term
-	transitions int                       // the last observed LeaderTransitions; -1 before the first term
 	reported    *observation              // returned by the last Get
 	reportedTo  <-chan struct{}           // Done of the context of that Get: an elector uses one context until it leads
 	pausedUntil time.Time                 // this candidate does not acquire the lease before
@@ -48,19 +45,22 @@ var _ rl.Interface = (*Lock)(nil)
 func (l *Lock) Identity() string { return l.cfg.Identity }
 
 // Describe returns namespace/name.
-func (l *Lock) Describe() string { return l.cfg.Namespace + "/" + l.cfg.Name }
+func (l *Lock) Describe() string { return l.candidate.Election }
 
 // Epoch returns the epoch of the current term of this candidate. It is 0 when the candidate does not hold the lease, and always 0
 // with a Redlock Manager without Config.QuorumFencing.
 func (l *Lock) Epoch() uint64 {
 	if t := l.currentTerm(); t.held() {
-		return t.lock.FencingToken()
+		return t.Epoch
 	}
 	return 0
 }
 
 // Collector returns the metrics of this candidate for a Prometheus registry. They are those of package election.
 func (l *Lock) Collector() prometheus.Collector { return l.metrics }
+
+// Check is a liveness check (controller-runtime's healthz.Checker). It fails after Config.StopTimeout, and passes otherwise.
+func (l *Lock) Check(*http.Request) error { return l.candidate.Check() }
 
 // Proclaim replaces the value that this candidate advertises while it leads. Term and epoch stay the same. The next term begins
 // with Config.Advertise again.
@@ -69,14 +69,14 @@ func (l *Lock) Collector() prometheus.Collector { return l.metrics }
 // redlock.ErrLockLost when the lease is lost; and redlock.ErrInconclusive when too few nodes answered: then it can be called
 // again. Of concurrent calls the last one wins.
 func (l *Lock) Proclaim(ctx context.Context, value string) error {
-	if why := record.CheckAdvertised(value); why != "" {
-		return fmt.Errorf("resourcelock: value to proclaim is %d bytes long: %s", len(value), why)
+	if err := candidate.CheckAdvertised("value to proclaim", value); err != nil {
+		return fmt.Errorf("resourcelock: %w", err)
 	}
 	t := l.currentTerm()
 	if !t.held() {
 		return l.wrap("proclaiming for", redlock.ErrNotHeld)
 	}
-	if err := t.lock.SetMetadata(ctx, record.Encode(t.record, value)); err != nil {
+	if err := t.Proclaim(ctx, value); err != nil {
 		return l.wrap("proclaiming for", err)
 	}
 	return nil
@@ -86,7 +86,7 @@ func (l *Lock) Proclaim(ctx context.Context, value string) error {
 // release does not close it. Every term has its own channel. Without a term the channel is never closed.
 func (l *Lock) Lost() <-chan struct{} {
 	if t := l.currentTerm(); t != nil {
-		return t.lock.Lost()
+		return t.Lock.Lost()
 	}
 	return make(chan struct{})
 }
@@ -105,7 +105,7 @@ func (l *Lock) RecordEvent(s string) {
 		l.noteLeading()
 	case stoppedLeading:
 		t := l.currentTerm()
-		l.endTerm(t, redlock.ErrLockLost)
+		l.endTerm(t, candidate.ErrLost)
 		l.stopped.Store(t)
 		if l.endsWork.Load() { // client-go itself cancels the work only after this
 			l.endDelay()

@@ -3,39 +3,32 @@ package resourcelock
 import (
 	"context"
 	"errors"
-	"fmt"
-	"sync/atomic"
 	"time"
 
-	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
-
-	"github.com/ndyakov/go-redlock/redlock"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
-// term is one acquisition of the lease: until its release, or until the elector has stopped leading.
+// term is a candidate.Term, with what client-go has reported of it. It lasts until the release of the lease, or until the elector
+// has stopped leading. Lock.mu guards its own fields.
 type term struct {
-	lock   *redlock.Lock
-	record rl.LeaderElectionRecord // stored with the lease
+	*candidate.Term
 
-	unrenewed atomic.Bool // the last renewal has failed
-
-	// Guarded by Lock.mu.
-	led       bool          // the elector has reported that it leads: a loss ends its work
-	unwatch   func()        // ends the watch for a loss, if led
-	renewedAt time.Time     // when the lease was acquired or renewed
-	ttl       time.Duration // with which
+	led       bool      // the elector has reported that it leads: a loss ends its work
+	unwatch   func()    // ends the watch for a loss, if led
+	renewedAt time.Time // when the lease was acquired or renewed
 }
 
 // held reports whether the lease of t is valid now. t may be nil.
-func (t *term) held() bool { return t != nil && t.lock.Held() }
+func (t *term) held() bool { return t != nil && t.Held() }
 
 var (
 	errTermLost = errors.New("the lease was lost, and the elector has not stopped leading yet")
 	errPaused   = errors.New("this candidate has stepped down, and leaves the lease to others for a while")
+	errNotFit   = errors.New("Config.HealthCheck has not passed; it runs only with Lock.Context or mgr.Add(lock)")
 )
 
-// ErrSteppedDown says that the leader was asked to step down, with election.RequestStepDown.
-var ErrSteppedDown = errors.New("leader was asked to step down")
+// ErrSteppedDown is election.ErrSteppedDown: the leader was asked to step down, or is unhealthy.
+var ErrSteppedDown = candidate.ErrSteppedDown
 
 // currentTerm returns the term of this candidate, or nil.
 func (l *Lock) currentTerm() *term {
@@ -45,66 +38,41 @@ func (l *Lock) currentTerm() *term {
 }
 
 // beginTerm makes t the current term. The elector does not lead yet: a MultiLock needs another lease as well.
-func (l *Lock) beginTerm(t *term) {
+func (l *Lock) beginTerm(won *candidate.Term) {
+	l.candidate.Observe(won.Holder())
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	t.renewedAt = time.Now()
-	l.term = t
-	l.noteTerm(t.record, t.lock.FencingToken())
+	l.term = &term{Term: won, renewedAt: time.Now()}
 }
 
 // noteLeading notes that the elector has reported that it leads, and watches for the loss of the lease, which may have happened
 // before the report.
 func (l *Lock) noteLeading() {
-	t := l.currentTerm()
-	if t == nil {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t := l.term
+	if t == nil || t.led {
 		return
 	}
-	ctx, cancel := t.lock.Context(context.Background())
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	stop := context.AfterFunc(ctx, func() {
-		if errors.Is(context.Cause(ctx), redlock.ErrLockLost) {
-			l.onLost(t)
-		}
-	})
-	t.led, t.unwatch = true, func() { stop(); cancel() }
+	t.Begin(context.Background())
+	t.led, t.unwatch = true, t.OnLoss(func() { l.onLost(t) })
 	for work := range l.contexts {
-		work.Begin(l.describeTerm(t))
+		work.Begin(t.Term)
 	}
-}
-
-// leadingLock returns the Lock of the term in which the elector leads, or nil.
-func (l *Lock) leadingLock() *redlock.Lock {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if t := l.term; t.held() && t.led {
-		return t.lock
-	}
-	return nil
-}
-
-// noteTerm notes who leads. The caller holds l.mu.
-func (l *Lock) noteTerm(r rl.LeaderElectionRecord, epoch uint64) {
-	id := fmt.Sprint(r.HolderIdentity, epoch, r.AcquireTime.Unix())
-	if l.lastTerm != "" && l.lastTerm != id {
-		l.metrics.CountTransition()
-	}
-	l.lastTerm, l.transitions = id, r.LeaderTransitions
 }
 
 // noteRenewal notes a renewal of t, and reports whether the elector leads.
-func (l *Lock) noteRenewal(t *term, ttl time.Duration) (led bool) {
+func (l *Lock) noteRenewal(t *term) (led bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	t.renewedAt, t.ttl = time.Now(), ttl
+	t.renewedAt = time.Now()
 	return t.led
 }
 
 // onLost cancels the contexts of the work when the lease of t is lost.
 func (l *Lock) onLost(t *term) {
-	if l.cancelContexts(t, redlock.ErrLockLost) {
-		l.info("Lost the lease", "epoch", t.lock.FencingToken(), "reason", t.lock.Err().Error())
+	if l.cancelContexts(t, candidate.ErrLost) {
+		l.info("Lost the lease", "epoch", t.Epoch, "reason", t.Lock.Err().Error())
 	}
 }
 
@@ -113,13 +81,13 @@ const maxLogDelay = 10 * time.Millisecond
 
 // info logs a message. A logger that blocks must not keep the elector from renewing the lease, or from stopping the work.
 func (l *Lock) info(message string, values ...any) {
-	if !l.log.Enabled() {
+	if !l.candidate.Logger.Enabled() {
 		return
 	}
 	logged := make(chan struct{})
 	go func() {
 		defer close(logged)
-		l.log.Info(message, values...)
+		l.candidate.Logger.Info(message, values...)
 	}()
 	select {
 	case <-logged:
@@ -138,18 +106,30 @@ func (l *Lock) endTerm(t *term, cause error) {
 	if t.led {
 		t.unwatch()
 		l.cancelContextsLocked(cause)
-	}
-	if t.led && errors.Is(t.lock.Err(), redlock.ErrLockLost) {
-		l.metrics.CountLoss(redlock.ReasonForLoss(t.lock.Err()))
-	} else if t.led && t.unrenewed.Load() { // client-go has given up first
-		l.metrics.CountLoss(redlock.LossUnreachable)
+		t.MarkReturned() // client-go tells no more of the work
+		t.End()
 	}
 }
 
 // endDelay lets others lead if the lease of the last term has vanished. The work must have been told to stop.
 func (l *Lock) endDelay() {
-	if t := l.stopped.Swap(nil); t != nil && redlock.ReasonForLoss(t.lock.Err()) == redlock.LossGone {
-		_ = t.lock.Unlock(context.Background())
+	if t := l.stopped.Swap(nil); t != nil {
+		t.EndDelay(context.Background())
+	}
+}
+
+// awaitHealth waits until this candidate may lead, for as long as a call may take.
+func (l *Lock) awaitHealth(ctx context.Context) error {
+	if l.candidate.Health.Passing() {
+		return nil
+	}
+	select {
+	case <-l.candidate.Health.Recovered().Done():
+		return nil
+	case <-time.After(callTimeout(l.longestWait())):
+		return errNotFit
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 
@@ -161,30 +141,30 @@ func (l *Lock) endDelay() {
 func (l *Lock) canBeginTerm() error {
 	l.mu.Lock()
 	t := l.term
-	abandoned := t != nil && !t.led && time.Since(t.renewedAt) > 2*t.ttl
+	abandoned := t != nil && !t.led && time.Since(t.renewedAt) > 2*t.LeaseDuration()
 	paused := time.Now().Before(l.pausedUntil)
 	l.mu.Unlock()
 	if abandoned {
-		l.endTerm(t, redlock.ErrLockLost)
+		l.endTerm(t, candidate.ErrLost)
 	}
 	switch {
 	case t != nil && !abandoned:
 		return errTermLost
 	case paused:
 		return errPaused
+	case !l.candidate.Health.Passing():
+		return errNotFit
 	default:
 		return nil
 	}
 }
 
-// pauseAfterStepDown keeps this candidate from acquiring the lease again for a third of the TTL, if it has released t on
-// request. With client-go's defaults every other candidate tries to acquire the lease in that time.
+// pauseAfterStepDown keeps this candidate from acquiring the lease again for a third of the TTL, if it has stepped down in t. With
+// client-go's defaults every other candidate tries to acquire the lease in that time.
 func (l *Lock) pauseAfterStepDown(t *term) {
-	select {
-	case <-t.lock.ReleaseRequested():
+	if t.SteppedDown() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.pausedUntil = time.Now().Add(t.ttl / 3)
-	default:
+		l.pausedUntil = time.Now().Add(t.LeaseDuration() / 3)
 	}
 }

@@ -3,14 +3,12 @@ package resourcelock
 import (
 	"context"
 	"errors"
-	"math"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -23,7 +21,7 @@ func (l *Lock) Create(ctx context.Context, ler rl.LeaderElectionRecord) error {
 		return apierrors.NewAlreadyExists(resource, l.cfg.Name)
 	}
 	err := l.acquire(ctx, ler)
-	if isContended(err) {
+	if candidate.IsTaken(err) {
 		return apierrors.NewAlreadyExists(resource, l.cfg.Name)
 	}
 	return err
@@ -41,15 +39,9 @@ func (l *Lock) Update(ctx context.Context, ler rl.LeaderElectionRecord) error {
 		return l.wrap("updating", err)
 	}
 	if t := l.currentTerm(); t.held() {
-		return l.renew(ctx, t, ler)
+		return l.renew(ctx, t)
 	}
 	return l.acquire(ctx, ler)
-}
-
-// isContended reports whether an acquisition failed because somebody else holds the lease.
-func isContended(err error) bool {
-	var q *redlock.QuorumError
-	return errors.As(err, &q) && q.Contended() && redlock.DelayOf(err) == 0
 }
 
 func (l *Lock) acquire(ctx context.Context, ler rl.LeaderElectionRecord) error {
@@ -64,45 +56,43 @@ func (l *Lock) acquire(ctx context.Context, ler rl.LeaderElectionRecord) error {
 	l.electorTTL = ttl
 	l.mu.Unlock()
 	l.endDelay()
-	ler.LeaseDurationSeconds = int(math.Ceil(ttl.Seconds()))
-	ler.AcquireTime = metav1.Now() // client-go's is from before its call to Get, which may have waited
-	t := &term{record: ler, ttl: ttl}
-	t.lock = l.candidate.NewLock(ttl, record.Encode(ler, l.cfg.Advertise),
-		record.Timeout{After: callTimeout(ttl), Name: "a third of the lease duration"},
-		redlock.WithRenewDeadline(l.cfg.Manager.Validity(ttl)), redlock.WithIdentity(l.cfg.Identity), redlock.WithRenewalTimer(l.metrics.ObserveRenewal))
+	attempt := candidate.Attempt{
+		LeaseDuration: ttl,
+		FloorTimeout:  candidate.Timeout{After: callTimeout(ttl), Name: "a third of the lease duration"},
+		Record: &candidate.Record{
+			HolderIdentity: ler.HolderIdentity, LeaderTransitions: ler.LeaderTransitions,
+			Strategy: string(ler.Strategy), PreferredHolder: ler.PreferredHolder,
+		},
+	}
 	bounded, cancel := context.WithTimeout(ctx, 2*callTimeout(ttl)) // for FenceFloor, and for Redis
 	defer cancel()
-	if err = t.lock.TryLock(bounded); l.cfg.FastHandover && redlock.DelayOf(err) > 0 {
+	t, err := l.candidate.Acquire(bounded, attempt)
+	if l.cfg.FastHandover && redlock.DelayOf(err) > 0 {
 		l.info("Waiting until the last leader must have stopped", "reason", err.Error())
-		err = t.lock.TryLockAfterDelay(ctx)
+		attempt.AwaitDelay = true
+		t, err = l.candidate.Acquire(ctx, attempt)
 	}
 	if err != nil {
 		return l.wrap("acquiring", err)
 	}
 	l.beginTerm(t)
-	l.info("Acquired the lease", "epoch", t.lock.FencingToken())
+	l.info("Acquired the lease", "epoch", t.Epoch)
 	return nil
 }
 
-// renew renews the lease of t. The answer also says whether somebody has asked this leader to step down.
-func (l *Lock) renew(ctx context.Context, t *term, ler rl.LeaderElectionRecord) error {
-	ttl, err := l.cfg.ttl(ler)
-	if err != nil {
-		return l.wrap("renewing", err)
-	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout(ttl))
+// renew renews the lease of t, and tells the work of a leader that has to step down.
+func (l *Lock) renew(ctx context.Context, t *term) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout(t.LeaseDuration()))
 	defer cancel()
-	err = t.lock.Extend(ctx, ttl)
-	if t.unrenewed.Store(err != nil && !errors.Is(err, context.Canceled)); err != nil {
+	if err := t.Renew(ctx); err != nil {
 		return l.wrap("renewing", err)
 	}
-	led := l.noteRenewal(t, ttl)
-	select {
-	case <-t.lock.ReleaseRequested():
-		if led && l.cancelContexts(t, ErrSteppedDown) {
-			l.info("Asked to step down", "epoch", t.lock.FencingToken())
-		}
-	default:
+	if led := l.noteRenewal(t); !led {
+		return nil
+	}
+	if cause := t.StopCause(); errors.Is(cause, ErrSteppedDown) && l.cancelContexts(t, cause) {
+		t.Stop(cause)
+		l.info("Asked to step down", "epoch", t.Epoch, "reason", cause.Error())
 	}
 	return nil
 }
@@ -129,17 +119,17 @@ func (l *Lock) release(ctx context.Context) error {
 		l.info("Released the lease, but not on every node", "reason", err.Error())
 		return nil
 	}
-	l.info("Released the lease", "epoch", t.lock.FencingToken())
+	l.info("Released the lease", "epoch", t.Epoch)
 	return nil
 }
 
 // unlock releases the lease of t. It returns at the end of the validity at the latest, because client-go stops the work only
 // afterwards. The release continues in the background.
 func (t *term) unlock(ctx context.Context) error {
-	end := time.NewTimer(time.Until(t.lock.ValidUntil()))
+	end := time.NewTimer(time.Until(t.Lock.ValidUntil()))
 	defer end.Stop()
 	done := make(chan error, 1)
-	go func() { done <- t.lock.Unlock(ctx) }()
+	go func() { done <- t.Release(ctx) }()
 	select {
 	case err := <-done:
 		return err

@@ -4,15 +4,14 @@ import (
 	"cmp"
 	"context"
 	"time"
+
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 const (
 	// maxUnread is the longest time for which a waiting follower reads only the TTL and not the record: a lease that was
 	// deleted and acquired by somebody else can have the same TTL.
 	maxUnread = 5 * time.Minute
-
-	// defaultLeaseDuration is that of controller-runtime and of Kubernetes' components.
-	defaultLeaseDuration = 15 * time.Second
 
 	// pollsPerTTL is how often a follower reads the lease per TTL where releases cannot be received: about as often as
 	// client-go with its defaults.
@@ -63,7 +62,7 @@ func (l *Lock) waitForChange(ctx context.Context, known *observation) (*observat
 func (l *Lock) longestWait() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return cmp.Or(l.cfg.LeaseDuration, l.electorTTL, defaultLeaseDuration)
+	return cmp.Or(l.cfg.LeaseDuration, l.electorTTL, candidate.DefaultLeaseDuration)
 }
 
 // refreshExpiry reads the remaining TTL after the expiry of o. It reports true, and sets the new expiry, if the TTL shows that the

@@ -21,7 +21,7 @@ func (s *session) campaign() {
 	}
 	s.forgetRefusals()
 	s.excuseDelays()
-	passing := s.health.Recovered().Err() != nil
+	passing := s.health.Passing()
 	for shard, c := range s.candidates {
 		switch {
 		case s.mayLead(shard):
@@ -60,7 +60,7 @@ func (s *session) isOpen(shard int) bool {
 
 // cannotAcquire reports whether this member has had enough time to acquire the lease of a free shard that is assigned to it. It may
 // reach the list of members, but not the leases: because of its rights, or of a failed primary of a Cluster.
-func (s *session) cannotAcquire(shard int, c *candidate) bool {
+func (s *session) cannotAcquire(shard int, c *shardElection) bool {
 	if holder, _ := c.elector.Leader(); holder != "" {
 		c.begun = time.Now() // it has to wait for that lease, whose holder may have died
 	}
@@ -70,7 +70,7 @@ func (s *session) cannotAcquire(shard int, c *candidate) bool {
 
 // excuseDelays keeps shards from counting as abandoned during a lock delay: no other member could lead them either.
 func (s *session) excuseDelays() {
-	if !slices.ContainsFunc(s.candidates, func(c *candidate) bool { return c.elector.Delayed() }) {
+	if !slices.ContainsFunc(s.candidates, func(c *shardElection) bool { return c.elector.Delayed() }) {
 		return
 	}
 	for shard, since := range s.unled {
@@ -82,7 +82,7 @@ func (s *session) excuseDelays() {
 
 // forgetRefusals forgets that leases could not be acquired once this member has one of them: they were only late.
 func (s *session) forgetRefusals() {
-	acquired := func(c *candidate) bool { return c.isLeading() && s.refusals.has(c.shard) }
+	acquired := func(c *shardElection) bool { return c.isLeading() && s.refusals.has(c.shard) }
 	if !slices.ContainsFunc(s.candidates, acquired) {
 		return
 	}

@@ -1,6 +1,7 @@
 package shards
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,8 +12,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 
 	"github.com/ndyakov/go-redlock/election"
-	"github.com/ndyakov/go-redlock/internal/leadership"
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -77,15 +77,10 @@ type Config struct {
 // maxShards bounds the size of an entry, so that it fits into an announcement.
 const maxShards = 10_000
 
-func (c Config) withDefaults() (Config, error) {
-	leadership.DefaultDurations(&c.LeaseDuration, &c.RenewDeadline, &c.RetryPeriod)
-	if c.Identity == "" {
-		var err error
-		if c.Identity, err = record.DefaultIdentity(); err != nil {
-			return c, fmt.Errorf("shards: Config.%w", err)
-		}
-	}
-	return c, nil
+func (c Config) withDefaults() Config {
+	candidate.DefaultDurations(&c.LeaseDuration, &c.RenewDeadline, &c.RetryPeriod)
+	c.Identity = cmp.Or(c.Identity, candidate.DefaultIdentity())
+	return c
 }
 
 // validate checks what the elections do not.
@@ -96,7 +91,7 @@ func (c Config) validate() error {
 	case c.Work == nil:
 		return errors.New("shards: Config.Work is nil: there is nothing to do")
 	}
-	if _, err := record.NewKeys(c.Namespace, c.Name); err != nil {
+	if _, err := candidate.NewKeys(c.Namespace, c.Name); err != nil {
 		return fmt.Errorf("shards: Config.%w", err)
 	}
 	return nil

@@ -12,14 +12,15 @@ import (
 
 // startHealthCheck starts Config.HealthCheck, and waits for its first result.
 func (s *session) startHealthCheck(ctx context.Context) (stop func()) {
-	s.health = health.Start(ctx, health.Config{Check: s.cfg.HealthCheck, Period: s.cfg.RetryPeriod, Threshold: s.cfg.FailureThreshold, Logger: s.logger})
+	s.health = health.New(health.Config{Check: s.cfg.HealthCheck, Period: s.cfg.RetryPeriod, Threshold: s.cfg.FailureThreshold, Logger: s.logger})
+	stop = s.health.Start(ctx)
 	select {
 	case <-s.health.Recovered().Done():
 	case <-ctx.Done():
 	case <-time.After(s.cfg.RetryPeriod):
 		s.unfit = election.ErrUnhealthy
 	}
-	return s.health.Stop
+	return stop
 }
 
 // checkHealth acts on the results of the health check, and logs Work that does not stop.
@@ -27,7 +28,7 @@ func (s *session) checkHealth() {
 	if why := context.Cause(s.health.Unhealthy()); why != nil {
 		s.unfit = fmt.Errorf("%w: %w", election.ErrUnhealthy, why)
 		s.campaign()
-	} else if s.health.Recovered().Err() != nil {
+	} else if s.health.Passing() {
 		s.unfit = nil
 	}
 	shard, d := s.slowestToStop()

@@ -18,8 +18,8 @@ type Member struct {
 	group      string // key of the list of members
 	logger     logr.Logger
 	metrics    *metrics
-	candidates []*candidate  // by shard
-	wake       chan struct{} // holds a token when a candidate has changed
+	candidates []*shardElection // by shard
+	wake       chan struct{}    // holds a token when a candidate has changed
 	running    atomic.Bool
 	failures   *failures
 
@@ -32,20 +32,18 @@ func New(cfg Config) (*Member, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	cfg, err := cfg.withDefaults()
-	if err != nil {
-		return nil, err
-	}
+	cfg = cfg.withDefaults()
 	m := &Member{
 		cfg:        cfg,
 		group:      "{" + cfg.Namespace + "/" + cfg.Name + "}:members",
 		logger:     cfg.Logger.WithValues("group", klog.KRef(cfg.Namespace, cfg.Name), "identity", cfg.Identity),
-		candidates: make([]*candidate, cfg.Shards),
+		candidates: make([]*shardElection, cfg.Shards),
 		wake:       make(chan struct{}, 1),
 		failures:   newFailures(cfg.LeaseDuration),
 	}
 	for shard := range m.candidates {
-		if m.candidates[shard], err = newCandidate(m, shard); err != nil {
+		var err error
+		if m.candidates[shard], err = newShardElection(m, shard); err != nil {
 			return nil, fmt.Errorf("shards: %w", err)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/doctor"
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 func newDoctorCommand(g *globals) *cobra.Command {
@@ -37,9 +37,9 @@ says which checks Redis refused.`,
 			if samples < 1 {
 				return usageError(fmt.Errorf("--samples is %d: it must be at least 1", samples))
 			}
-			var keys *record.Keys
+			var keys *candidate.Keys
 			if len(args) > 0 {
-				k, err := record.NewKeys(g.namespace, args[0])
+				k, err := candidate.NewKeys(g.namespace, args[0])
 				if err != nil {
 					return usageError(err)
 				}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -66,17 +66,17 @@ func errNoElection(key, what string) error {
 }
 
 // readHolder returns who holds the lease of an election. The error is errNoElection if its key has another type.
-func readHolder(ctx context.Context, m *redlock.Manager, key string) (h redlock.Holder, held bool, err error) {
-	h, held, err = m.Holder(ctx, key)
+func readHolder(ctx context.Context, m *redlock.Manager, keys candidate.Keys) (candidate.Holder, error) {
+	h, err := candidate.Read(ctx, m, keys)
 	if err != nil && strings.Contains(err.Error(), "WRONGTYPE") {
-		err = errNoElection(key, "a key of another type")
+		err = errNoElection(keys.Lease, "a key of another type")
 	}
-	return h, held, err
+	return h, err
 }
 
 // refuseOtherType returns errNoElection if the key of an election has another type, because candidates would try forever.
-func refuseOtherType(ctx context.Context, m *redlock.Manager, key string) error {
-	if _, _, err := readHolder(ctx, m, key); exitCode(err) == exitNoElection {
+func refuseOtherType(ctx context.Context, m *redlock.Manager, keys candidate.Keys) error {
+	if _, err := readHolder(ctx, m, keys); exitCode(err) == exitNoElection {
 		return err
 	}
 	return nil
@@ -114,51 +114,48 @@ func (r *reader) close() {
 // read returns the status of an election. The error is errNoElection if its key holds something else.
 func (r *reader) read(ctx context.Context, namespace, name string) (electionStatus, error) {
 	s := electionStatus{Namespace: namespace, Name: name}
-	keys, err := record.NewKeys(namespace, name)
+	keys, err := candidate.NewKeys(namespace, name)
 	if err != nil {
 		return s, usageError(err)
 	}
-	h, held, err := readHolder(ctx, r.Manager, keys.Lease)
+	h, err := readHolder(ctx, r.Manager, keys)
 	switch {
 	case err != nil:
 		return s, err
-	case !held:
-		s.Epoch, err = r.Manager.LastToken(ctx, keys.Epoch)
+	case !h.Held():
+		s.Epoch, err = keys.LastEpoch(ctx, r.Manager)
 	default:
 		s.fill(h)
 	}
-	if held && s.Identity == record.UnknownHolder {
+	if s.Identity == candidate.UnknownHolder {
 		err = errNoElection(keys.Lease, "held by a lock")
 	}
 	if err == nil {
-		s.LastRun, err = runs.Summarize(ctx, r.Manager, keys.LastRun, h.FencingToken)
+		s.LastRun, err = runs.Summarize(ctx, r.Manager, keys.LastRun, h.Epoch)
 	}
-	s.Nodes = r.readNodes(ctx, keys.Lease, s)
+	s.Nodes = r.readNodes(ctx, keys, s)
 	return s, err
 }
 
 // fill sets the fields that the leader has stored with its lease.
-func (s *electionStatus) fill(h redlock.Holder) {
-	r := record.Decode(h, h.TTL)
-	lease := time.Duration(r.LeaseDurationSeconds) * time.Second
-	s.Identity, s.Epoch, s.Advertised = r.HolderIdentity, h.FencingToken, record.Advertised(h.Metadata)
-	s.Lease, s.Left, s.RenewalsMissed = seconds(lease), seconds(h.TTL), renewalsMissed(lease, h.TTL)
-	if since := r.AcquireTime.Time; !since.IsZero() {
+func (s *electionStatus) fill(h candidate.Holder) {
+	s.Identity, s.Epoch, s.Advertised = h.HolderIdentity, h.Epoch, h.Advertised
+	s.Lease, s.Left, s.RenewalsMissed = seconds(h.LeaseDuration()), seconds(h.TTL), renewalsMissed(h.LeaseDuration(), h.TTL)
+	if since := h.AcquireTime; !since.IsZero() {
 		s.Since = &since
 	}
 }
 
-// renewalsMissed estimates how many renewals are overdue, for a leader that renews a lease of 15 seconds every 2 seconds, or in
-// the same proportion. These are client-go's defaults.
+// renewalsMissed estimates how many renewals are overdue, for a leader whose durations have the default proportions.
 func renewalsMissed(lease, left time.Duration) int {
-	period := lease * 2 / 15
+	period := candidate.ProportionalRetryPeriod(lease)
 	if period <= 0 {
 		return 0
 	}
 	return max(0, int((lease-left-period/4)/period))
 }
 
-func (r *reader) readNodes(ctx context.Context, key string, s electionStatus) []leaseOnNode {
+func (r *reader) readNodes(ctx context.Context, keys candidate.Keys, s electionStatus) []leaseOnNode {
 	nodes := make([]leaseOnNode, len(r.each))
 	var group sync.WaitGroup
 	for i, m := range r.each {
@@ -168,16 +165,15 @@ func (r *reader) readNodes(ctx context.Context, key string, s electionStatus) []
 			continue
 		}
 		group.Go(func() {
-			h, held, err := m.Holder(ctx, key)
+			h, err := candidate.Read(ctx, m, keys)
 			switch n := &nodes[i]; {
 			case err != nil:
 				*n = silent(state, err)
-			case !held:
+			case !h.Held():
 				*n = leaseOnNode{Node: state.Node, State: leaseAbsent}
 			default:
-				identity := record.Decode(h, h.TTL).HolderIdentity
-				*n = leaseOnNode{Node: state.Node, State: leaseHeld, Identity: identity, Epoch: h.FencingToken, Left: seconds(h.TTL)}
-				if identity != s.Identity || h.FencingToken != s.Epoch {
+				*n = leaseOnNode{Node: state.Node, State: leaseHeld, Identity: h.HolderIdentity, Epoch: h.Epoch, Left: seconds(h.TTL)}
+				if h.HolderIdentity != s.Identity || h.Epoch != s.Epoch {
 					n.State = leaseOther
 				}
 			}

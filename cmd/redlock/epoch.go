@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 // nodeCounter is the counter of epochs on one node. Its JSON names are part of the command's interface.
@@ -45,7 +45,7 @@ The exit code is 0 only if it succeeds on every node; it is safe to repeat.`,
 			if floor >= math.MaxInt64 {
 				return usageError(fmt.Errorf("--raise is %d: it must be below %d, the highest epoch", floor, int64(math.MaxInt64)))
 			}
-			keys, err := record.NewKeys(g.namespace, args[0])
+			keys, err := candidate.NewKeys(g.namespace, args[0])
 			if err != nil {
 				return usageError(err)
 			}

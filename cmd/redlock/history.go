@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/election"
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 func newHistoryCommand(g *globals) *cobra.Command {
@@ -28,7 +28,7 @@ func newHistoryCommand(g *globals) *cobra.Command {
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completeName,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if _, err := record.NewKeys(g.namespace, args[0]); err != nil || o.validate() != nil {
+			if _, err := candidate.NewKeys(g.namespace, args[0]); err != nil || o.validate() != nil {
 				return usageError(cmp.Or(err, o.validate()))
 			}
 			c, err := g.open(cmd.Context())

@@ -10,7 +10,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 const (
@@ -52,7 +52,7 @@ func (r *reader) readAll(ctx context.Context, wanted []scan.Name) ([]electionSta
 			for i := first; i < len(wanted); i += maxReads {
 				var err error
 				if list[i], err = r.read(ctx, wanted[i].Namespace, wanted[i].Name); exitCode(err) == exitNoElection {
-					list[i].Identity = record.UnknownHolder
+					list[i].Identity = candidate.UnknownHolder
 				} else if err != nil {
 					fail(err)
 				}

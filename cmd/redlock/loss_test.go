@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -42,7 +42,7 @@ func TestStubbornCommandIsGoneBeforeAnotherLeads(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			election, file := redistest.Key(t)[len(t.Name())-5:], filepath.Join(t.TempDir(), "lock")
-			keys, err := record.NewKeys("", election)
+			keys, err := candidate.NewKeys("", election)
 			check(t, err)
 			proxy := redistest.NewProxy(t, server.Addr())
 			run := func(addr string) *child {

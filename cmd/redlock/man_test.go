@@ -40,7 +40,7 @@ func TestHelpIsComplete(t *testing.T) {
 
 func TestShellCompletesNamesAndValues(t *testing.T) {
 	addr := redistest.Single(t)
-	candidate(t, addr, "completion", "nightly", "somebody")
+	runCandidate(t, addr, "completion", "nightly", "somebody")
 	for _, c := range []struct{ args, want string }{
 		{"status --redis " + addr + " -n completion ", "nightly"},
 		{"step-down --redis " + addr + " -n completion ", "nightly"},

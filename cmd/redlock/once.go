@@ -15,14 +15,14 @@ import (
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/watchdog"
 	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/internal/boottime"
-	"github.com/ndyakov/go-redlock/internal/leadership"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
 // beginRun records the start of the run in this term. It ends the candidate instead if the command has run already.
 func (r *runner) beginRun(term context.Context) (begun bool) {
 	last, err := runs.Read(term, r.redis.Manager, r.lastRunKey)
-	for end := time.Now().Add(r.leaseDuration); err != nil && !runs.IsForbidden(err) && time.Now().Before(end) && backoff.Sleep(term, r.leaseDuration/60); {
+	for end := time.Now().Add(r.leaseDuration); err != nil && !candidate.IsForbidden(err) && time.Now().Before(end) && backoff.Sleep(term, r.leaseDuration/60); {
 		last, err = runs.Read(term, r.redis.Manager, r.lastRunKey)
 	}
 	switch {
@@ -35,11 +35,11 @@ func (r *runner) beginRun(term context.Context) (begun bool) {
 		r.finish(nil)
 		return false
 	}
-	lock := leadership.From(term).Lock
-	r.lastRun = last.Begin(r.started.Time(), r.identity, lock, time.Now())
+	t := candidate.From(term)
+	r.lastRun = last.Begin(r.started.Time(), r.identity, t.Epoch, time.Now())
 	ctx, cancel := context.WithTimeout(term, r.redis.Timeout)
 	defer cancel()
-	_ = runs.Write(ctx, lock, r.lastRunKey, r.lastRun) // only the end keeps others from running
+	_ = runs.Write(ctx, t, r.lastRunKey, r.lastRun) // only the end keeps others from running
 	return true
 }
 
@@ -56,7 +56,7 @@ func (r *runner) finishRun(term context.Context, began boottime.Instant, result 
 	}
 	// While Redis is away, signals end redlock: the command has ended.
 	defer time.AfterFunc(r.redis.Timeout, func() { signal.Reset(os.Interrupt, syscall.SIGTERM) }).Stop()
-	if err := runs.Write(context.Background(), leadership.From(term).Lock, r.lastRunKey, ended); err != nil && ended.CountedAgo > 0 {
+	if err := runs.Write(context.Background(), candidate.From(term), r.lastRunKey, ended); err != nil && ended.CountedAgo > 0 {
 		r.g.log.Error(err, "The run could not be stored: another machine may run the command again", "lease", r.lease)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
@@ -97,7 +98,7 @@ func newRunCommand(g *globals) *cobra.Command {
 	f.DurationVar(&o.wait, "wait", 0, "with --once: how long to wait for another machine, and for Redis (default: for ever, and four lease durations for Redis)")
 	f.BoolVar(&o.noWait, "no-wait", false, "run the command once, or exit with 75 if another machine leads")
 	f.StringVar(&o.identity, "identity", "", "name of this machine in the election (default: its host name and random letters)")
-	f.DurationVar(&o.leaseDuration, "lease-duration", 15*time.Second, "time until another machine takes over from one that has died")
+	f.DurationVar(&o.leaseDuration, "lease-duration", candidate.DefaultLeaseDuration, "time until another machine takes over from one that has died")
 	f.StringVar(&o.healthURL, "health-url", "", healthUsage)
 	f.DurationVar(&o.grace, "grace", 30*time.Second, "time from SIGTERM to SIGKILL after redlock step-down")
 	return cmd

@@ -162,7 +162,7 @@ func TestRunPassesDescriptorsOn(t *testing.T) {
 func TestExitCodesOfRun(t *testing.T) {
 	addr := redistest.Single(t)
 	led := redistest.Key(t)
-	candidate(t, addr, "", led, "somebody")
+	runCandidate(t, addr, "", led, "somebody")
 	gone := redistest.Start(t)
 	gone.Kill()
 	for _, c := range []struct {
@@ -298,7 +298,7 @@ func TestRunEndsWithACommandThatHandlesASignal(t *testing.T) {
 
 func TestRunThatWaitsEndsWithASignal(t *testing.T) {
 	addr, name := redistest.Single(t), redistest.Key(t)
-	candidate(t, addr, "", name, "somebody")
+	runCandidate(t, addr, "", name, "somebody")
 	c := start(t, "", "run", name, "--redis", addr, "--log-level", "debug", "--", "echo", "too early")
 	c.await("the candidate", func() bool { return strings.Contains(c.stderr.String(), "leader=somebody") })
 	if err := c.Signal(syscall.SIGTERM); err != nil {

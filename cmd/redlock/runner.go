@@ -22,7 +22,7 @@ import (
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/watchdog"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/boottime"
-	"github.com/ndyakov/go-redlock/internal/names"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
@@ -70,7 +70,7 @@ func run(ctx context.Context, g *globals, o runOptions, name string, args []stri
 	if r.lease = name; g.namespace != "" {
 		r.lease = g.namespace + "/" + name
 	}
-	r.identity = cmp.Or(r.identity, names.NewIdentity())
+	r.identity = cmp.Or(r.identity, candidate.DefaultJobIdentity())
 	if r.redis, err = g.redis.OpenWithoutPing(g.log); err != nil {
 		return usageError(err)
 	}
@@ -82,7 +82,7 @@ func run(ctx context.Context, g *globals, o runOptions, name string, args []stri
 		Manager: r.redis.Manager, Namespace: g.namespace, Name: name, Identity: r.identity,
 		LeaseDuration:   r.leaseDuration,
 		RenewDeadline:   r.leaseDuration - time.Millisecond, // the watchdog ends the command before
-		RetryPeriod:     r.leaseDuration * 2 / 15,           // as in client-go
+		RetryPeriod:     candidate.ProportionalRetryPeriod(r.leaseDuration),
 		ReleaseOnCancel: true,
 		HealthCheck:     check,
 		QuorumFencing:   true,
@@ -99,7 +99,7 @@ func run(ctx context.Context, g *globals, o runOptions, name string, args []stri
 	candidacy, end := context.WithCancel(ctx)
 	defer end()
 	r.end = end
-	if err := refuseOtherType(ctx, r.redis.Manager, keys.Lease); err != nil {
+	if err := refuseOtherType(ctx, r.redis.Manager, keys); err != nil {
 		return err
 	}
 	r.redis.NoteSilentNodes()

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/sidecar"
-	"github.com/ndyakov/go-redlock/internal/leadership"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 const sidecarHelp = `Take part in an election for the other containers of a Pod, and tell them over HTTP when they lead.
@@ -77,13 +77,13 @@ func newSidecarCommand(g *globals) *cobra.Command {
 				return usageError(err)
 			}
 			defer c.Close()
-			if err := refuseOtherType(cmd.Context(), c.Manager, keys.Lease); err != nil {
+			if err := refuseOtherType(cmd.Context(), c.Manager, keys); err != nil {
 				return err
 			}
 			c.NoteSilentNodes()
 			e.Manager, e.Namespace, e.Name, e.Logger = c.Manager, g.namespace, args[0], g.log
 			e.QuorumFencing = true
-			leadership.DefaultDurations(&e.LeaseDuration, &e.RenewDeadline, &e.RetryPeriod)
+			candidate.DefaultDurations(&e.LeaseDuration, &e.RenewDeadline, &e.RetryPeriod)
 			cfg.Registry = prometheus.NewRegistry()
 			cfg.Registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 			s, err := sidecar.New(cfg)
@@ -108,7 +108,7 @@ func newSidecarCommand(g *globals) *cobra.Command {
 	flags.StringVar(&listen, "listen", "127.0.0.1:4040", "`address` to serve at")
 	flags.StringVar(&e.Identity, "identity", "", "`name` of this candidate (default: the host's, which in a Pod is the Pod's)")
 	flags.StringVar(&e.Advertise, "advertise", "", "`text` to publish while this candidate leads, such as the address of its Pod")
-	flags.DurationVar(&e.LeaseDuration, "lease-duration", 15*time.Second, "how long a lease lasts if it is not renewed")
+	flags.DurationVar(&e.LeaseDuration, "lease-duration", candidate.DefaultLeaseDuration, "how long a lease lasts if it is not renewed")
 	flags.DurationVar(&e.RenewDeadline, "renew-deadline", 0, "how long a leader that cannot renew the lease continues (default 10s, or less for a short lease)")
 	flags.DurationVar(&e.RetryPeriod, "retry-period", 0, "time between two renewals (default 2s, or less for a short lease)")
 	flags.DurationVar(&cfg.DoneTimeout, "done-timeout", 20*time.Second, "how long a leader that stops waits for its work to end")

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/textfile"
 )
 
@@ -40,8 +40,8 @@ func checkValues(flags *pflag.FlagSet) (err error) {
 }
 
 // candidateKeys returns the keys of an election in which this process takes part.
-func (g *globals) candidateKeys(name string) (record.Keys, error) {
-	keys, err := record.NewKeys(g.namespace, name)
+func (g *globals) candidateKeys(name string) (candidate.Keys, error) {
+	keys, err := candidate.NewKeys(g.namespace, name)
 	if err = cmp.Or(err, checkName("NAME", name)); err != nil {
 		return keys, usageError(err)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 const statusHelp = `Show who leads an election, or every election of the namespace, and the last run of each job.
@@ -43,7 +43,7 @@ func newStatusCommand(g *globals) *cobra.Command {
 			if err := o.validate(); err != nil {
 				return err
 			}
-			if _, err := record.NewKeys(g.namespace, "any"); err != nil {
+			if _, err := candidate.NewKeys(g.namespace, "any"); err != nil {
 				return usageError(err)
 			}
 			if all && len(args) > 0 {

@@ -25,7 +25,7 @@ func succeed(t *testing.T, args ...string) string {
 
 func TestStatusShowsTheLeaderInEveryFormat(t *testing.T) {
 	addr, name := redistest.Single(t), redistest.Key(t)
-	resign := candidate(t, addr, "ns", name, "somebody")
+	resign := runCandidate(t, addr, "ns", name, "somebody")
 	args := []string{"status", name, "-n", "ns", "--redis", addr}
 	var fromJSON, fromYAML struct {
 		Namespace, Name, Identity string
@@ -62,9 +62,9 @@ func TestStatusShowsTheLeaderInEveryFormat(t *testing.T) {
 
 func TestStatusListsTheElectionsOfANamespace(t *testing.T) {
 	addr := redistest.Start(t).Addr()
-	candidate(t, addr, "ns", "b", "somebody")
-	candidate(t, addr, "ns", "a", "somebody-else")
-	candidate(t, addr, "other", "c", "nobody")
+	runCandidate(t, addr, "ns", "b", "somebody")
+	runCandidate(t, addr, "ns", "a", "somebody-else")
+	runCandidate(t, addr, "other", "c", "nobody")
 	lines := strings.Split(succeed(t, "status", "-n", "ns", "--redis", addr), "\n")
 	if len(lines) != 4 || !strings.HasPrefix(lines[1], "a     somebody-else  1") || !strings.HasPrefix(lines[2], "b     somebody       1") {
 		t.Errorf("%q", lines)
@@ -87,7 +87,7 @@ func TestTextFromRedisCannotControlTheTerminal(t *testing.T) {
 	const forged = "a\x1b[2J\nb\tleads\u202e"
 	const shown = "a\ufffd[2J\ufffdb\ufffdleads\ufffd"
 	addr, name := redistest.Single(t), redistest.Key(t)
-	candidate(t, addr, "", name, forged)
+	runCandidate(t, addr, "", name, forged)
 	if table := succeed(t, "status", name, "--redis", addr); !strings.Contains(table, "  "+shown+"  1 ") {
 		t.Errorf("the table is %q", table)
 	}
@@ -106,7 +106,7 @@ func TestStatusNamesTheSilentNodeOfThree(t *testing.T) {
 	for _, s := range servers {
 		args = append(args, "--redis", s.Addr())
 	}
-	resign := candidate(t, servers[0].Addr(), "", "job", "on-one-node")
+	resign := runCandidate(t, servers[0].Addr(), "", "job", "on-one-node")
 	if table := succeed(t, args...); !strings.Contains(table, "job   -") ||
 		!strings.Contains(table, servers[0].Addr()+"  held by on-one-node under epoch 1") || !strings.Contains(table, servers[1].Addr()+"  not held there") {
 		t.Errorf("a leader on one node of three:\n%s", table)

@@ -11,7 +11,7 @@ import (
 
 func TestStepDownHandsOver(t *testing.T) {
 	addr, name := redistest.Single(t), redistest.Key(t)
-	candidate(t, addr, "", name, "first")
+	runCandidate(t, addr, "", name, "first")
 	args := []string{"step-down", name, "--redis", addr}
 	if out := succeed(t, args...); !strings.HasPrefix(out, "first has stepped down; ") {
 		t.Errorf("%q", out)

@@ -123,7 +123,7 @@ func TestTerminalWorksAsWithoutRedlock(t *testing.T) {
 
 func TestHangUpEndsAFollowerInATerminal(t *testing.T) {
 	addr, name := redistest.Single(t), redistest.Key(t)
-	candidate(t, addr, "", name, "somebody")
+	runCandidate(t, addr, "", name, "somebody")
 	s := startShell(t)
 	s.press(fmt.Sprintf("%s run %s --redis %s --log-level debug -- true &\n", os.Args[0], name, addr))
 	s.expect("leader=somebody")
@@ -134,7 +134,7 @@ func TestHangUpEndsAFollowerInATerminal(t *testing.T) {
 // TestHangUpDoesNotEndAFollowerWithoutATerminal ends it with SIGTERM afterwards.
 func TestHangUpDoesNotEndAFollowerWithoutATerminal(t *testing.T) {
 	addr, name := redistest.Single(t), redistest.Key(t)
-	candidate(t, addr, "", name, "somebody")
+	runCandidate(t, addr, "", name, "somebody")
 	c := startCommand(t, exec.Command("setsid", os.Args[0], "run", name, "--redis", addr, "--log-level", "debug", "--", "true"))
 	c.await("the candidate", func() bool { return strings.Contains(c.stderr.String(), "leader=somebody") })
 	check(t, c.Signal(syscall.SIGHUP))

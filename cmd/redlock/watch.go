@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/election"
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -33,7 +33,7 @@ when the lease of a leader that died expires. Nothing is shown while Redis canno
 			if !ok {
 				return usageError(fmt.Errorf("--output is %q: it can be text or json", format))
 			}
-			keys, err := record.NewKeys(g.namespace, args[0])
+			keys, err := candidate.NewKeys(g.namespace, args[0])
 			if err != nil {
 				return usageError(err)
 			}
@@ -42,7 +42,7 @@ when the lease of a leader that died expires. Nothing is shown while Redis canno
 				return err
 			}
 			defer c.Close()
-			if err := refuseOtherType(cmd.Context(), c.Manager, keys.Lease); err != nil {
+			if err := refuseOtherType(cmd.Context(), c.Manager, keys); err != nil {
 				return err
 			}
 			var last election.Leader

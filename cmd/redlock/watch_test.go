@@ -17,8 +17,8 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// candidate is a Go program's part in an election: it leads from the start of the test until resign is called.
-func candidate(t *testing.T, addr, namespace, name, identity string) (resign func()) {
+// runCandidate is a Go program's part in an election: it leads from the start of the test until resign is called.
+func runCandidate(t *testing.T, addr, namespace, name, identity string) (resign func()) {
 	t.Helper()
 	client := redis.NewClient(&redis.Options{Addr: addr})
 	m, err := redlock.New(client)
@@ -66,7 +66,7 @@ func background(t *testing.T, args ...string) (lines *bufio.Scanner, interrupt f
 
 func TestWatchShowsEveryChange(t *testing.T) {
 	addr, name := redistest.Single(t), strings.ToLower(redistest.Key(t))
-	resign := candidate(t, addr, "ns", name, "first")
+	resign := runCandidate(t, addr, "ns", name, "first")
 	texts, interruptTexts := background(t, "watch", name, "-n", "ns", "--redis", addr)
 	objects, interruptObjects := background(t, "watch", name, "-n", "ns", "--redis", addr, "-o", "json")
 
@@ -88,7 +88,7 @@ func TestWatchShowsEveryChange(t *testing.T) {
 	if text, c := next(); text != "nobody leads (last term: released)" || c.Reason != "released" || c.Identity != "" || c.Since != nil {
 		t.Errorf("after the release: %q, %+v", text, c)
 	}
-	candidate(t, addr, "ns", name, "second")
+	runCandidate(t, addr, "ns", name, "second")
 	if text, c := next(); text != "second leads, epoch 2" || c.Identity != "second" || c.Epoch != 2 {
 		t.Errorf("then: %q, %+v", text, c)
 	}

@@ -160,17 +160,17 @@ var mutants = []mutant{
 		""}},
 
 	// Exclusion: the work of leaders.
-	{"the lease is released before the work has ended", "election.TestStopKeepsTheLeaseUntilTheWorkHasReturned", "election/check.go", []string{
-		"	case <-t.lock.Lost():\n	case <-t.returned.Done():\n",
-		"	case <-t.lock.Lost():\n	default:\n"}},
+	{"the lease is released before the work has ended", "election.TestStopKeepsTheLeaseUntilTheWorkHasReturned", "election/term.go", []string{
+		"	case <-t.Returned().Done():\n",
+		"	default:\n"}},
 	{"the lease is not renewed while the work ends", "election.TestStopKeepsTheLeaseUntilTheWorkHasReturned", "election/term.go", []string{
 		"	// 2. Keep the lease",
-		"	t.lock.StopRenewing()\n	// 2. Keep the lease"}},
-	{"a new term begins before the old work has ended", "test/sim.TestPlans", "election/campaign.go", []string{
-		"	e.observeUntil(ctx, w, t.returned)\n	<-t.returned.Done()\n",
+		"	t.LeaveToExpire()\n	// 2. Keep the lease"}},
+	{"a new term begins before the old work has ended", "test/sim.TestPlans", "election/observe.go", []string{
+		"	_ = e.observeUntil(ctx, w, t.Returned())\n	<-t.Returned().Done()\n",
 		""}},
-	{"the work does not learn of a loss", "test/sim.TestPlans", "election/term.go", []string{
-		"		t.cancel(ErrLost)\n",
+	{"the work does not learn of a loss", "test/sim.TestPlans", "internal/candidate/term.go", []string{
+		"	case <-t.Lock.Lost():\n",
 		""}},
 	{"members with different numbers of shards work at the same time", "shards.TestMembersWithAnotherNumberOfShardsWait", "shards/session.go", []string{
 		"	case len(others) > 0:\n",

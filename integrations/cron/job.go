@@ -8,6 +8,7 @@ import (
 
 	"github.com/robfig/cron/v3"
 
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -70,7 +71,7 @@ func (l *Leases) Job(ctx context.Context, name string, fn func(ctx context.Conte
 		switch turn, err := l.gate.Enter(ctx, name); {
 		case err == nil:
 			l.run(ctx, name, turn, fn)
-		case ctx.Err() != nil || runs.IsContended(err):
+		case ctx.Err() != nil || candidate.IsContended(err):
 			l.log.Info("skipped", "job", name, "reason", err)
 		default:
 			l.log.Error(err, "skipped", "job", name)
@@ -85,9 +86,9 @@ func (l *Leases) run(ctx context.Context, name string, turn *runs.Turn, fn func(
 			l.log.Error(err, "releasing the lease of a job", "job", name)
 		}
 	}()
-	work, cancel := turn.Lock.Context(ctx)
+	work, cancel := turn.RunContext(ctx)
 	defer cancel()
-	if result = fn(work, turn.Lock.FencingToken()); result != nil {
+	if result = fn(work, turn.Epoch); result != nil {
 		l.log.Error(result, "job failed", "job", name)
 	}
 }

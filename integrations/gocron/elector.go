@@ -9,7 +9,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 
 	"github.com/ndyakov/go-redlock/election"
-	"github.com/ndyakov/go-redlock/internal/leadership"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 // ErrNotLeader says that this scheduler does not lead.
@@ -33,7 +33,7 @@ type Elector struct {
 // NewElector returns a candidate that takes part in the election while Run runs. It sets the Callbacks of cfg, ReleaseOnCancel and
 // QuorumFencing. The other fields, their defaults and the errors are those of election.New.
 func NewElector(cfg election.Config) (*Elector, error) {
-	leadership.DefaultDurations(&cfg.LeaseDuration, &cfg.RenewDeadline, &cfg.RetryPeriod)
+	candidate.DefaultDurations(&cfg.LeaseDuration, &cfg.RenewDeadline, &cfg.RetryPeriod)
 	e := &Elector{decided: make(chan struct{}), patience: 2 * cfg.LeaseDuration}
 	cfg.Callbacks = leaderelection.LeaderCallbacks{OnStartedLeading: e.lead, OnStoppedLeading: func() {}, OnNewLeader: func(string) {
 		if !e.Elector.IsLeader() {

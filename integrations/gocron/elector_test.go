@@ -15,8 +15,8 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// candidate runs an Elector until stop.
-func candidate(t *testing.T, m *redlock.Manager) (e *Elector, stop func()) {
+// runCandidate runs an Elector until stop.
+func runCandidate(t *testing.T, m *redlock.Manager) (e *Elector, stop func()) {
 	t.Helper()
 	e, err := NewElector(election.Config{Manager: m, Namespace: "ns", Name: "cron"})
 	if err != nil {
@@ -50,7 +50,7 @@ func TestElectorRunsJobsOnOneOfThreeSchedulers(t *testing.T) {
 			return -1
 		}
 		for i := range runs {
-			e, leave := candidate(t, manager(t, client()))
+			e, leave := runCandidate(t, manager(t, client()))
 			stop := schedule(t, every, every, "job", e.Task(func(ctx context.Context, epoch uint64) error {
 				runs[i].Add(1)
 				epochs[i].Store(epoch)
@@ -85,9 +85,9 @@ func TestElectorRunsJobsOnOneOfThreeSchedulers(t *testing.T) {
 func TestElectorKeepsTheLeaseUntilTheTaskHasReturned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, client := bubble.Redis(t)
-		a, leaveA := candidate(t, manager(t, client()))
+		a, leaveA := runCandidate(t, manager(t, client()))
 		synctest.Wait()
-		b, leaveB := candidate(t, manager(t, client()))
+		b, leaveB := runCandidate(t, manager(t, client()))
 		synctest.Wait()
 		idle := b.Task(func(context.Context, uint64) error { t.Error("a task runs where nobody leads"); return nil })
 		if err := idle(t.Context()); !errors.Is(err, ErrNotLeader) {
@@ -121,7 +121,7 @@ func TestElectorKeepsTheLeaseUntilTheTaskHasReturned(t *testing.T) {
 func TestTaskEndsWithItsJob(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, client := bubble.Redis(t)
-		e, leave := candidate(t, manager(t, client()))
+		e, leave := runCandidate(t, manager(t, client()))
 		synctest.Wait()
 		removed := errors.New("removed")
 		job, remove := context.WithCancelCause(t.Context())

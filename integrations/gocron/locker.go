@@ -9,6 +9,7 @@ import (
 
 	"github.com/go-co-op/gocron/v2"
 
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -60,7 +61,7 @@ func NewLocker(cfg LockerConfig) (*Locker, error) {
 func (l *Locker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
 	turn, err := l.gate.Enter(ctx, job)
 	if err != nil {
-		if ctx.Err() == nil && !runs.IsContended(err) {
+		if ctx.Err() == nil && !candidate.IsContended(err) {
 			slog.ErrorContext(ctx, "Job does not run", "job", job, "error", err)
 		}
 		return nil, err
@@ -92,9 +93,9 @@ func (l *Locker) Task(job string, fn func(ctx context.Context, fence uint64) err
 			slog.ErrorContext(ctx, "Job does not run", "job", job, "error", err)
 			return err
 		}
-		ctx, cancel := r.turn.Lock.Context(ctx)
+		ctx, cancel := r.turn.RunContext(ctx)
 		defer cancel()
-		result := fn(ctx, r.turn.Lock.FencingToken())
+		result := fn(ctx, r.turn.Epoch)
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		r.result = result

@@ -45,7 +45,7 @@ func TestElectorRunsAJobThatStartsImmediately(t *testing.T) {
 		link.Delay(bubble.Both, time.Millisecond)
 		var n atomic.Int32
 		for range 30 {
-			e, leave := candidate(t, manager(t, link.Client(t)))
+			e, leave := runCandidate(t, manager(t, link.Client(t)))
 			s, _ := gocron.NewScheduler(gocron.WithDistributedElector(e))
 			task := gocron.NewTask(e.Task(func(context.Context, uint64) error { n.Add(1); return nil }))
 			_, err := s.NewJob(gocron.DurationJob(24*time.Hour), task, gocron.WithStartAt(gocron.WithStartImmediately()))

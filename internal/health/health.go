@@ -13,11 +13,15 @@ import (
 
 // Monitor knows the results of a check. A nil *Monitor is always healthy. It is safe for concurrent use.
 type Monitor struct {
+	cfg Config
+
+	running sync.Mutex // held while the goroutine starts or stops
+	users   int        // calls of Start that have not ended
+	stop    func()
+
 	mu                   sync.Mutex
 	failures             int // in a row
 	recovered, unhealthy event
-
-	stop func()
 }
 
 // event is a context that ends when something has happened.
@@ -31,40 +35,67 @@ func newEvent() (e event) {
 	return e
 }
 
+// reset makes an event that has happened wait for the next time.
+func (e *event) reset() {
+	if e.Err() != nil {
+		*e = newEvent()
+	}
+}
+
 // Config configures a Monitor.
 type Config struct {
 	Check     func(context.Context) error // nil for none
 	Period    time.Duration               // and timeout
-	Threshold int                         // default: 3
+	Threshold int                         // 0 for defaultThreshold
 	Logger    logr.Logger
 }
 
-// Start calls the check every Period until Stop. It returns nil without a check.
-func Start(ctx context.Context, c Config) *Monitor {
-	if c.Check == nil {
+// defaultThreshold is that of a probe in Kubernetes.
+const defaultThreshold = 3
+
+// New returns a Monitor whose check has not passed yet, or nil without a check.
+func New(cfg Config) *Monitor {
+	if cfg.Check == nil {
 		return nil
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	m := &Monitor{recovered: newEvent(), unhealthy: newEvent(), stop: func() { cancel(); running.Wait() }}
-	running.Go(func() { m.run(ctx, c) })
-	return m
+	return &Monitor{cfg: cfg, recovered: newEvent(), unhealthy: newEvent()}
 }
 
-// Stop ends the Monitor. It does not wait for a check that ignores its context.
-func (m *Monitor) Stop() {
-	if m != nil {
+// Start calls the check every Period, until ctx ends or stop is called. Callers at the same time share one series of checks. stop
+// does not wait for a check that ignores its context.
+func (m *Monitor) Start(ctx context.Context) (stop func()) {
+	if m == nil {
+		return func() {}
+	}
+	m.running.Lock()
+	defer m.running.Unlock()
+	if m.users++; m.users == 1 {
+		checking, cancel := context.WithCancel(context.WithoutCancel(ctx))
+		var group sync.WaitGroup
+		group.Go(func() { m.run(checking) })
+		m.stop = func() { cancel(); group.Wait() }
+	}
+	leave := sync.OnceFunc(m.leave)
+	stopWaiting := context.AfterFunc(ctx, leave)
+	return func() { stopWaiting(); leave() }
+}
+
+func (m *Monitor) leave() {
+	m.running.Lock()
+	defer m.running.Unlock()
+	if m.users--; m.users == 0 {
 		m.stop()
 	}
 }
 
-func (m *Monitor) run(ctx context.Context, c Config) {
+func (m *Monitor) run(ctx context.Context) {
+	defer m.forget()
 	var result chan error // of the only call at a time
 	for ctx.Err() == nil {
-		period, cancel := context.WithTimeout(ctx, c.Period)
+		period, cancel := context.WithTimeout(ctx, m.cfg.Period)
 		call := func() {
 			result = make(chan error, 1)
-			go func(to chan<- error) { to <- c.Check(period) }(result)
+			go func(to chan<- error) { to <- m.cfg.Check(period) }(result)
 		}
 		if result != nil { // the last call has counted as failed
 			select {
@@ -75,17 +106,17 @@ func (m *Monitor) run(ctx context.Context, c Config) {
 		} else {
 			call()
 		}
-		err := fmt.Errorf("the check has not returned within %v", c.Period)
+		err := fmt.Errorf("the check has not returned within %v", m.cfg.Period)
 		select {
 		case err = <-result:
 			result = nil
 		case <-period.Done():
 		}
-		if ctx.Err() == nil && m.note(err, cmp.Or(c.Threshold, 3)) {
+		if ctx.Err() == nil && m.note(err) {
 			if err != nil {
-				c.Logger.Error(err, "Health check fails")
+				m.cfg.Logger.Error(err, "Health check fails")
 			} else {
-				c.Logger.Info("Health check passes again")
+				m.cfg.Logger.Info("Health check passes again")
 			}
 		}
 		<-period.Done()
@@ -93,25 +124,33 @@ func (m *Monitor) run(ctx context.Context, c Config) {
 	}
 }
 
-func (m *Monitor) note(err error, threshold int) (changed bool) {
+// forget keeps an old result from counting while nobody checks.
+func (m *Monitor) forget() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.failures = 0
+	m.recovered.reset()
+	m.unhealthy.reset()
+}
+
+func (m *Monitor) note(err error) (changed bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err == nil {
-		if m.unhealthy.Err() != nil {
-			m.unhealthy = newEvent()
-		}
+		m.unhealthy.reset()
 		changed, m.failures = m.failures > 0, 0
 		m.recovered.happen(nil)
 		return changed
 	}
-	if m.recovered.Err() != nil {
-		m.recovered = newEvent()
-	}
-	if m.failures++; m.failures >= threshold {
+	m.recovered.reset()
+	if m.failures++; m.failures >= cmp.Or(m.cfg.Threshold, defaultThreshold) {
 		m.unhealthy.happen(err)
 	}
 	return m.failures == 1
 }
+
+// Passing reports whether the last check has passed.
+func (m *Monitor) Passing() bool { return m == nil || m.Recovered().Err() != nil }
 
 // Recovered returns a context that ends when a check passes. It has ended if the last one did.
 func (m *Monitor) Recovered() context.Context {

@@ -6,10 +6,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Metrics are the Prometheus metrics of one candidate. All methods of a nil *Metrics do nothing.
+// Metrics are the Prometheus metrics of one candidate.
 type Metrics struct {
 	all         []prometheus.Collector
 	transitions prometheus.Counter
@@ -19,15 +20,14 @@ type Metrics struct {
 
 const subsystem = "redlock_leader_election"
 
-// New returns the metrics of an election. stopping may be nil.
-// leading returns the Lock of the current term, or nil. Gauges are computed when they are collected.
-func New(election string, stopping func() time.Duration, leading func() *redlock.Lock) *Metrics {
-	labels := prometheus.Labels{"name": election}
-	gauge := func(name, help string, value func(*redlock.Lock) float64) prometheus.Collector {
+// Attach gives c its metrics, and returns them. Gauges are computed when they are collected.
+func Attach(c *candidate.Candidate) *Metrics {
+	labels := prometheus.Labels{"name": c.Election}
+	gauge := func(name, help string, value func(*candidate.Term) float64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Subsystem: subsystem, Name: name, ConstLabels: labels, Help: help,
 		}, func() float64 {
-			if t := leading(); t != nil {
+			if t := c.Leading(); t != nil {
 				return value(t)
 			}
 			return 0
@@ -57,19 +57,18 @@ func New(election string, stopping func() time.Duration, leading func() *redlock
 	}
 	m.all = []prometheus.Collector{
 		gauge("master_status", "1 while this candidate leads, 0 otherwise. 'name' is the election.",
-			func(*redlock.Lock) float64 { return 1 }),
+			func(*candidate.Term) float64 { return 1 }),
 		gauge("epoch", "Epoch of this candidate's term, 0 while it does not lead. 'name' is the election.",
-			func(t *redlock.Lock) float64 { return float64(t.FencingToken()) }),
+			func(t *candidate.Term) float64 { return float64(t.Epoch) }),
 		gauge("validity_seconds", "Time for which this candidate's lease can be relied on if it is not renewed, 0 without one. 'name' is the election.",
-			func(t *redlock.Lock) float64 { return max(0, time.Until(t.ValidUntil()).Seconds()) }),
-		m.transitions, m.renewals, m.losses,
-	}
-	if stopping != nil {
-		m.all = append(m.all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			func(t *candidate.Term) float64 { return max(0, time.Until(t.Lock.ValidUntil()).Seconds()) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Subsystem: subsystem, Name: "stopping_seconds", ConstLabels: labels,
 			Help: "Time since the work was told to stop, while it has not returned. 'name' is the election.",
-		}, func() float64 { return stopping().Seconds() }))
+		}, func() float64 { return c.Stopping().Seconds() }),
+		m.transitions, m.renewals, m.losses,
 	}
+	c.Metrics = m
 	return m
 }
 
@@ -86,33 +85,10 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-func (m *Metrics) Register(r prometheus.Registerer) error {
-	if m == nil {
-		return nil
-	}
-	return r.Register(m)
-}
+func (m *Metrics) CountTransition() { m.transitions.Inc() }
 
-func (m *Metrics) Unregister(r prometheus.Registerer) {
-	if m != nil {
-		r.Unregister(m)
-	}
-}
-
-func (m *Metrics) CountTransition() {
-	if m != nil {
-		m.transitions.Inc()
-	}
-}
-
-func (m *Metrics) ObserveRenewal(d time.Duration) {
-	if m != nil {
-		m.renewals.Observe(d.Seconds())
-	}
-}
+func (m *Metrics) ObserveRenewal(d time.Duration) { m.renewals.Observe(d.Seconds()) }
 
 func (m *Metrics) CountLoss(reason redlock.LossReason) {
-	if m != nil {
-		m.losses.WithLabelValues(string(reason)).Inc()
-	}
+	m.losses.WithLabelValues(string(reason)).Inc()
 }

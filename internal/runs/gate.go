@@ -12,7 +12,7 @@ import (
 	"github.com/go-logr/logr"
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
-	"github.com/ndyakov/go-redlock/internal/names"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -51,7 +51,7 @@ func NewGate(s Settings, minHold time.Duration) (*Gate, error) {
 	case minHold < 0:
 		return nil, fmt.Errorf("MinHold is %v: it must be positive", minHold)
 	}
-	s.Expiry, s.Identity = cmp.Or(s.Expiry, 30*time.Second), names.NewIdentity()
+	s.Expiry, s.Identity = cmp.Or(s.Expiry, candidate.DefaultJobLeaseDuration), candidate.DefaultJobIdentity()
 	return &Gate{settings: s, minHold: cmp.Or(minHold, 500*time.Millisecond), opened: time.Now(), jobs: make(map[string]*gatedJob)}, nil
 }
 
@@ -69,7 +69,7 @@ func (g *Gate) job(name string, since time.Time) *gatedJob {
 
 // Turn is a tick of this process.
 type Turn struct {
-	Lock *redlock.Lock
+	*candidate.Term
 
 	gate       *Gate
 	job        *gatedJob
@@ -79,7 +79,7 @@ type Turn struct {
 	unrecorded bool // the Redis user has no right to the record
 }
 
-// Enter is called at a tick. It returns a Turn that has the lease, or an error that IsContended if the tick is another's. It retries
+// Enter is called at a tick. It returns a Turn that has the lease, or an error that is contended if the tick is another's. It retries
 // other errors for half of the interval.
 func (g *Gate) Enter(ctx context.Context, name string) (*Turn, error) {
 	t := &Turn{gate: g, job: g.job(name, g.opened), tick: time.Now()}
@@ -96,11 +96,11 @@ func (g *Gate) Enter(ctx context.Context, name string) (*Turn, error) {
 		if err == nil {
 			return t, nil
 		}
-		if !retry || IsClosed(err) || ctx.Err() != nil {
+		if !retry || candidate.IsClosed(err) || ctx.Err() != nil {
 			return nil, err
 		}
 		if time.Since(t.tick) >= patience || !backoff.Sleep(ctx, backoff.Jittered(retryDelay+time.Since(t.tick)/8)) {
-			if IsContended(err) {
+			if candidate.IsContended(err) {
 				err = fmt.Errorf("%w: its holder has begun no run: %v", redlock.ErrNotAcquired, err)
 			}
 			return nil, err
@@ -109,26 +109,27 @@ func (g *Gate) Enter(ctx context.Context, name string) (*Turn, error) {
 }
 
 func (t *Turn) try(ctx context.Context) (retry bool, err error) {
-	t.Lock = t.job.NewLock(t.job.seen.Load())
-	if err := t.Lock.TryLockAfterDelay(ctx); err != nil {
-		return !IsContended(err) || !t.isHolderRunning(ctx), err
+	attempt := t.job.attempt(t.job.seen.Load())
+	attempt.AwaitDelay = true
+	if t.Term, err = t.job.candidate.Acquire(ctx, attempt); err != nil {
+		return !candidate.IsContended(err) || !t.isHolderRunning(ctx), err
 	}
 	last, err := t.job.Read(ctx)
-	switch t.record = last.Begin(t.tick, t.gate.settings.Identity, t.Lock, time.Now()); {
-	case IsForbidden(err):
+	switch t.record = last.Begin(t.tick, t.gate.settings.Identity, t.Epoch, time.Now()); {
+	case candidate.IsForbidden(err):
 		t.unrecorded = true // only MinHold keeps others from running this tick
 		return false, nil
 	case err != nil:
 	case t.isCoveredBy(last):
-		_ = t.Lock.Unlock(ctx)
+		_ = t.Release(ctx)
 		return false, fmt.Errorf("%s has run it at %s: %w", last.Identity, last.Start.Format(time.RFC3339), t.Lock.Refusal())
 	default:
 		t.job.seen.Store(t.record.Fence)
-		if err = Write(ctx, t.Lock, t.job.LastRun, t.record); err == nil {
+		if err = t.job.Write(ctx, t.Term, t.record); err == nil {
 			return false, nil
 		}
 	}
-	_ = t.Lock.Unlock(ctx)
+	_ = t.Release(ctx)
 	return true, fmt.Errorf("%w: %w", redlock.ErrNotAcquired, err)
 }
 
@@ -139,24 +140,24 @@ func (t *Turn) isCoveredBy(last Record) bool {
 
 // isHolderRunning reports whether the lease is that of a run, and not of an attempt whose reply was lost.
 func (t *Turn) isHolderRunning(ctx context.Context) bool {
-	h, held, _ := t.gate.settings.Manager.Holder(ctx, t.job.Lease)
-	if held && h.Metadata == "" { // a process of format 1, which records nothing
+	h, _ := candidate.Read(ctx, t.gate.settings.Manager, t.job.candidate.Keys)
+	if h.HolderIdentity == candidate.UnknownHolder { // a process of format 1, which records nothing
 		return true
 	}
 	last, err := t.job.Read(ctx)
-	return IsForbidden(err) || t.isCoveredBy(last) || held && h.FencingToken == last.Fence
+	return candidate.IsForbidden(err) || t.isCoveredBy(last) || h.Held() && h.Epoch == last.Fence
 }
 
 // Finish records the result of the run, and releases the lease at the end of MinHold. It does not wait for that.
 func (t *Turn) Finish(ctx context.Context, result error) (err error) {
-	if !t.unrecorded && t.Lock.Held() {
+	if !t.unrecorded && t.Held() {
 		// Nothing depends on this end, so it must not delay a shutdown.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), firstPatience)
 		defer cancel()
-		err = Write(ctx, t.Lock, t.job.LastRun, t.record.Finish(result, time.Now()))
+		err = t.job.Write(ctx, t.Term, t.record.Finish(result, time.Now()))
 	}
 	if errors.Is(err, redlock.ErrLockLost) {
-		return t.Lock.Unlock(ctx)
+		return t.Release(ctx)
 	}
 	return errors.Join(err, t.Lock.UnlockAfter(ctx, time.Until(t.tick.Add(t.gate.minHold))))
 }

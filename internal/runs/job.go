@@ -2,15 +2,11 @@ package runs
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
-	"math"
-	"slices"
 	"time"
 
 	"github.com/go-logr/logr"
 
-	"github.com/ndyakov/go-redlock/internal/names"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -22,37 +18,36 @@ type Settings struct {
 	FenceFloor          func(ctx context.Context, job string) (uint64, error) // may be nil
 }
 
-// Job is the lease and the record of one job.
+// Job is the candidate and the record of one job. Each run has a term of its own.
 type Job struct {
-	names.Keys
-	settings Settings
-	name     string
-	options  []redlock.LockOption
+	settings  Settings
+	candidate *candidate.Candidate
 }
 
 // NewJob returns a Job. It does no I/O.
 func (s Settings) NewJob(name string, log logr.Logger) *Job {
-	keys := names.KeysOf(s.Namespace, name)
-	identity, _ := json.Marshal(s.Identity)
-	return &Job{keys, s, name, []redlock.LockOption{
-		redlock.WithExpiry(s.Expiry), redlock.WithAutoRenew(s.Expiry / 3), redlock.WithAttempts(1),
-		redlock.WithQuorumFencing(keys.Fence), redlock.WithLockDelay(s.Manager.NewWitness(keys.Lease, keys.Fence, log)),
-		redlock.WithMetadata(fmt.Sprintf(`{"holderIdentity":%s,"leaseDurationSeconds":%.0f}`, identity, math.Ceil(s.Expiry.Seconds()))),
-	}}
+	cfg := candidate.Config{Manager: s.Manager, Namespace: s.Namespace, Name: name, Identity: s.Identity, Logger: log}
+	if s.FenceFloor != nil {
+		cfg.FenceFloor = func(ctx context.Context) (uint64, error) { return s.FenceFloor(ctx, name) }
+	}
+	return &Job{s, candidate.NewJob(cfg)}
 }
 
-// NewLock returns the Lock for a run whose fencing token exceeds last, even if Redis has lost the counter.
-func (j *Job) NewLock(last uint64) *redlock.Lock {
-	floor := redlock.WithFenceFloor(func(ctx context.Context) (floor uint64, err error) {
-		if j.settings.FenceFloor != nil {
-			floor, err = j.settings.FenceFloor(ctx, j.name)
-		}
-		return max(floor, last), err
-	})
-	return j.settings.Manager.NewLock(j.Lease, append(slices.Clip(j.options), floor)...)
+// Acquire makes one attempt at a term whose epoch exceeds last, even if Redis has lost the counter.
+func (j *Job) Acquire(ctx context.Context, last uint64) (*candidate.Term, error) {
+	return j.candidate.Acquire(ctx, j.attempt(last))
+}
+
+func (j *Job) attempt(last uint64) candidate.Attempt {
+	return candidate.Attempt{LeaseDuration: j.settings.Expiry, RenewEvery: j.settings.Expiry / 3, Floor: last}
 }
 
 // Read returns the record.
 func (j *Job) Read(ctx context.Context) (Record, error) {
-	return Read(ctx, j.settings.Manager, j.LastRun)
+	return Read(ctx, j.settings.Manager, j.candidate.Keys.LastRun)
+}
+
+// Write stores the record.
+func (j *Job) Write(ctx context.Context, t *candidate.Term, r Record) error {
+	return Write(ctx, t, j.candidate.Keys.LastRun, r)
 }

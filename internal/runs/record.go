@@ -5,14 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/ndyakov/go-redlock/internal/backoff"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -59,12 +56,12 @@ const (
 )
 
 // Begin returns r with a new run.
-func (r Record) Begin(tick time.Time, identity string, lock *redlock.Lock, now time.Time) Record {
+func (r Record) Begin(tick time.Time, identity string, epoch uint64, now time.Time) Record {
 	attempt := 1
 	if tick.Equal(r.Tick) {
 		attempt += r.Attempt
 	}
-	r.Run = Run{Tick: tick, Identity: identity, Fence: lock.FencingToken(), Attempt: attempt, Start: now, Outcome: Running}
+	r.Run = Run{Tick: tick, Identity: identity, Fence: epoch, Attempt: attempt, Start: now, Outcome: Running}
 	r.Through, r.CountedAgo = tick, 0
 	return r
 }
@@ -101,44 +98,23 @@ func Read(ctx context.Context, m *redlock.Manager, key string) (r Record, err er
 	return r, nil
 }
 
-// Write stores r at key. It tries for as long as the lease is held, and ctx lasts.
-func Write(ctx context.Context, lock *redlock.Lock, key string, r Record) error {
+// Write stores r at key in a term. It tries for as long as the lease is held, and ctx lasts.
+func Write(ctx context.Context, t *candidate.Term, key string, r Record) error {
 	value, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
 	// A full Redis renews the lease for ever, and stores nothing.
-	for begin, end := time.Now(), lock.ValidUntil(); ; {
+	for begin, end := time.Now(), t.Lock.ValidUntil(); ; {
 		ttl := time.Duration(0)
 		if r.CountedAgo > 0 {
 			ttl = max(Keep-r.CountedAgo-time.Since(begin), time.Millisecond)
 		}
-		err := lock.Store(ctx, key, string(value), ttl)
-		if !errors.Is(err, redlock.ErrInconclusive) || IsForbidden(err) || time.Now().After(end) || !backoff.Sleep(ctx, backoff.Jittered(retryDelay)) {
+		err := t.Lock.Store(ctx, key, string(value), ttl)
+		if !errors.Is(err, redlock.ErrInconclusive) || candidate.IsForbidden(err) || time.Now().After(end) || !backoff.Sleep(ctx, backoff.Jittered(retryDelay)) {
 			return err
 		}
 	}
 }
 
 const retryDelay = 200 * time.Millisecond
-
-// IsForbidden reports whether the Redis user lacks a right.
-func IsForbidden(err error) bool {
-	return anyNode(err, func(err error) bool { return redis.HasErrorPrefix(err, "NOPERM") })
-}
-
-// IsClosed reports whether the Manager or a client is closed.
-func IsClosed(err error) bool {
-	return errors.Is(err, redlock.ErrClosed) || anyNode(err, func(err error) bool { return errors.Is(err, redis.ErrClosed) })
-}
-
-// IsContended reports whether another process has the lease, or may still have it.
-func IsContended(err error) bool {
-	var q *redlock.QuorumError
-	return errors.As(err, &q) && q.Contended()
-}
-
-func anyNode(err error, is func(error) bool) bool {
-	var q *redlock.QuorumError
-	return errors.As(err, &q) && slices.ContainsFunc(slices.Collect(maps.Values(q.NodeErrors)), is)
-}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -17,7 +18,7 @@ type Summary struct {
 // Summarize returns the record at key, or nil if there is none, or if the Redis user may not read it.
 func Summarize(ctx context.Context, m *redlock.Manager, key string, held uint64) (*Summary, error) {
 	r, err := Read(ctx, m, key)
-	if IsForbidden(err) {
+	if candidate.IsForbidden(err) {
 		return nil, nil
 	}
 	if err != nil || r == (Record{}) {

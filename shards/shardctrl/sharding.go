@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
-	"github.com/ndyakov/go-redlock/internal/leadership"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/shards"
 )
 
@@ -148,7 +148,7 @@ func (s *Sharding) begin(request reconcile.Request) *term {
 func (t *term) join(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(t.ctx, func() { cancel(context.Cause(t.ctx)) })
-	return leadership.With(ctx, leadership.From(t.ctx)), func() {
+	return candidate.With(ctx, candidate.From(t.ctx)), func() {
 		stop()
 		cancel(nil)
 	}

@@ -82,9 +82,9 @@ func tell(e event) {
 	fmt.Println(string(line))
 }
 
-// candidate is the process of a controller. It ends on SIGTERM, as in Kubernetes, when its lease is lost, and when the test ends,
+// runCandidate is the process of a controller. It ends on SIGTERM, as in Kubernetes, when its lease is lost, and when the test ends,
 // which closes its standard input.
-func candidate(line string) {
+func runCandidate(line string) {
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		os.Exit(1)

@@ -5,8 +5,6 @@ package envtest
 import (
 	"testing"
 	"time"
-
-	"github.com/ndyakov/go-redlock/internal/record"
 )
 
 // With controller-runtime's defaults and graceful stops, the next leader works within milliseconds with Redis and FastHandover,
@@ -65,11 +63,10 @@ func TestGracefulHandover(t *testing.T) {
 func (w *world) checkTerm(e entry, before uint64) {
 	w.t.Helper()
 	h := w.holder()
-	r := record.Decode(h, w.durations.Lease)
 	next := e.Epoch == before+1 || e.Epoch > before && len(w.redis) > 1
-	if !next || h.FencingToken != e.Epoch || r.LeaderTransitions != int(e.Epoch-1) {
+	if !next || h.Epoch != e.Epoch || h.LeaderTransitions != int(e.Epoch-1) {
 		w.t.Fatalf("%s leads under epoch %d after %d; the lease says %d, with %d transitions",
-			e.by.id, e.Epoch, before, h.FencingToken, r.LeaderTransitions)
+			e.by.id, e.Epoch, before, h.Epoch, h.LeaderTransitions)
 	}
 }
 

@@ -21,7 +21,7 @@ var apiServer *apiserver.Server
 
 func TestMain(m *testing.M) {
 	if plan := os.Getenv(planVariable); plan != "" {
-		candidate(plan)
+		runCandidate(plan)
 		return
 	}
 	os.Exit(run(m))

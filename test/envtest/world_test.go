@@ -18,6 +18,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -246,11 +247,11 @@ func eventually(t *testing.T, what string, holds func() bool) {
 }
 
 // holder returns the holder of the lease in Redis.
-func (w *world) holder() redlock.Holder {
+func (w *world) holder() candidate.Holder {
 	w.t.Helper()
-	h, held, err := w.leases.Holder(w.t.Context(), w.leaseKey())
-	if err != nil || !held {
-		w.t.Fatalf("who holds the lease in Redis: held %v, %v", held, err)
+	h, err := candidate.Read(w.t.Context(), w.leases, candidate.KeysOf(w.namespace, electionName))
+	if !h.Held() {
+		w.t.Fatalf("who holds the lease in Redis: nobody, %v", err)
 	}
 	return h
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/election"
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -198,7 +198,7 @@ type observation struct {
 func (j *judge) observed(p *process, l election.Leader) {
 	last := p.seen
 	p.seen = observation{Leader: l}
-	if l.Identity == "" || l.Identity == record.UnknownHolder { // nobody, or a candidate that uses redlock by itself
+	if l.Identity == "" || l.Identity == candidate.UnknownHolder { // nobody, or a candidate that uses redlock by itself
 		return
 	}
 	j.mu.Lock()

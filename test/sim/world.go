@@ -13,13 +13,13 @@ import (
 	"github.com/alicebob/miniredis/v2"
 	"github.com/redis/go-redis/v9"
 
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 )
 
 const electionName = "sim"
 
-var keys = record.Keys{Lease: "{/sim}:lease", Epoch: "{/sim}:epoch"}
+var keys = candidate.Keys{Lease: "{/sim}:lease", Epoch: "{/sim}:epoch"}
 
 // world is one run of a plan.
 type world struct {

@@ -13,7 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 // Report is the result of all checks. Its JSON names are part of the command's interface.
@@ -51,7 +51,7 @@ func (m Milliseconds) String() string { return time.Duration(m).Round(10 * time.
 
 // Examine checks every node, and measures its latency with a number of samples. With the keys of an election it also checks the rights
 // that its candidates need. It leaves no key. If ctx ends first, the Report is incomplete.
-func Examine(ctx context.Context, c *conn.Connection, keys *record.Keys, samples int) Report {
+func Examine(ctx context.Context, c *conn.Connection, keys *candidate.Keys, samples int) Report {
 	v, err := c.Manager.Inspect(ctx)
 	if err != nil {
 		v.Faults = []error{err}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 // rightsScript returns the indexes of the commands that the user may not send; none before Redis 7, which cannot check this.
@@ -20,7 +20,7 @@ end
 return missing`
 
 // neededRights returns the commands that candidates send, as docs/acl.md lists them.
-func neededRights(keys record.Keys) [][]string {
+func neededRights(keys candidate.Keys) [][]string {
 	lease, epoch, channel := keys.Lease, keys.Epoch, sibling(keys, "released")
 	return [][]string{
 		{"GET", lease}, {"SET", lease, "x"}, {"DEL", lease}, {"PTTL", lease}, {"PEXPIRE", lease, "1"},
@@ -30,22 +30,22 @@ func neededRights(keys record.Keys) [][]string {
 }
 
 // sibling returns another name in the slot of an election.
-func sibling(keys record.Keys, ending string) string {
+func sibling(keys candidate.Keys, ending string) string {
 	return strings.TrimSuffix(keys.Lease, "lease") + ending
 }
 
 // rightsForDelay returns the commands without which candidates have only their own observations for the lock delay.
-func rightsForDelay(keys record.Keys) [][]string {
+func rightsForDelay(keys candidate.Keys) [][]string {
 	return [][]string{{"SET", sibling(keys, "term"), "x"}, {"SET", sibling(keys, "timer"), "x"}, {"INFO"}}
 }
 
-func rightsForHistory(keys record.Keys) [][]string {
+func rightsForHistory(keys candidate.Keys) [][]string {
 	key := sibling(keys, "history")
 	return [][]string{{"LPUSH", key, "x"}, {"LSET", key, "0", "x"}, {"LINDEX", key, "0"}, {"LTRIM", key, "0", "1"}}
 }
 
 // rightsForJobs returns the commands that redlock run --once sends as well.
-func rightsForJobs(keys record.Keys) [][]string {
+func rightsForJobs(keys candidate.Keys) [][]string {
 	return [][]string{{"GET", keys.LastRun}, {"SET", keys.LastRun, "x"}, {"PTTL", keys.LastRun}}
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 // trialScript takes a free lease and releases it in one step, which no candidate can observe. A server that cannot write refuses
@@ -25,7 +25,7 @@ end
 return 1`
 
 // tryLease tries a lease on each node, because a majority would hide one that refuses, and then through the Manager. keys may be nil.
-func (r *Report) tryLease(ctx context.Context, c *conn.Connection, keys *record.Keys) {
+func (r *Report) tryLease(ctx context.Context, c *conn.Connection, keys *candidate.Keys) {
 	key := "redlock:doctor:" + rand.Text()
 	if keys != nil {
 		key = sibling(*keys, "doctor:"+rand.Text())

@@ -49,7 +49,7 @@ func TestHandoverBetweenSidecarsTakesMilliseconds(t *testing.T) {
 // retryPeriod is also the time that the next leader has before the old one takes part again.
 const retryPeriod = time.Second
 
-func startOnNetwork(t *testing.T, redisAddr, name, identity string) *candidate {
+func startOnNetwork(t *testing.T, redisAddr, name, identity string) *replica {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 const leaseKey = "{ns/name}:lease"
 
 // candidate is a sidecar, and the way to it from its Pod.
-type candidate struct {
+type replica struct {
 	t      *testing.T
 	link   *bubble.Link // to Redis, in a bubble
 	client *http.Client
@@ -38,7 +38,7 @@ type candidate struct {
 }
 
 // start starts a sidecar for ns/name in a bubble, with client-go's durations. It is stopped when the test ends.
-func start(t *testing.T, server *miniredis.Miniredis, identity string, change ...func(*Config)) *candidate {
+func start(t *testing.T, server *miniredis.Miniredis, identity string, change ...func(*Config)) *replica {
 	t.Helper()
 	link := bubble.NewLink(server)
 	l := &listener{conns: make(chan net.Conn), closed: make(chan struct{})}
@@ -48,7 +48,7 @@ func start(t *testing.T, server *miniredis.Miniredis, identity string, change ..
 }
 
 func run(t *testing.T, node redlock.Node, l net.Listener, dial func(ctx context.Context, network, addr string) (net.Conn, error),
-	identity string, change ...func(*Config)) *candidate {
+	identity string, change ...func(*Config)) *replica {
 	t.Helper()
 	m, err := redlock.NewSingle(node)
 	if err != nil {
@@ -68,7 +68,7 @@ func run(t *testing.T, node redlock.Node, l net.Listener, dial func(ctx context.
 	}
 	transport := &http.Transport{DialContext: dial}
 	ctx, stop := context.WithCancel(context.Background())
-	c := &candidate{t: t, client: &http.Client{Transport: transport}, stop: stop, done: make(chan struct{})}
+	c := &replica{t: t, client: &http.Client{Transport: transport}, stop: stop, done: make(chan struct{})}
 	go func() {
 		defer close(c.done)
 		c.err = s.Run(ctx, l)
@@ -86,7 +86,7 @@ func run(t *testing.T, node redlock.Node, l net.Listener, dial func(ctx context.
 }
 
 // do sends a request, and returns the code and the body of the answer.
-func (c *candidate) do(method, path string, change ...func(*http.Request)) (int, string) {
+func (c *replica) do(method, path string, change ...func(*http.Request)) (int, string) {
 	c.t.Helper()
 	r, err := http.NewRequestWithContext(c.t.Context(), method, "http://localhost:4040"+path, nil)
 	if err != nil {
@@ -107,7 +107,7 @@ func (c *candidate) do(method, path string, change ...func(*http.Request)) (int,
 	return resp.StatusCode, string(body)
 }
 
-func (c *candidate) status() (st Status) {
+func (c *replica) status() (st Status) {
 	c.t.Helper()
 	code, body := c.do("GET", "/")
 	if err := json.Unmarshal([]byte(body), &st); err != nil || code != http.StatusOK {
@@ -130,7 +130,7 @@ type stream struct {
 	close  func()     // ends it, as the end of a process that reads does
 }
 
-func (c *candidate) follow() *stream {
+func (c *replica) follow() *stream {
 	c.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	r, err := http.NewRequestWithContext(ctx, "GET", "http://localhost:4040/events", nil)

@@ -32,7 +32,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/web"
 	"github.com/ndyakov/go-redlock/election"
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 // Config describes a sidecar. Election is required.
@@ -74,7 +74,7 @@ func (c Config) validate() error {
 // Sidecar is one candidate and its server.
 type Sidecar struct {
 	cfg     Config
-	keys    record.Keys
+	keys    candidate.Keys
 	logger  logr.Logger
 	elector *election.Elector
 	board   *board
@@ -102,7 +102,7 @@ func New(cfg Config) (_ *Sidecar, err error) {
 		logger: cfg.Election.Logger.WithValues("identity", cfg.Election.Identity),
 		board:  newBoard(cfg.Election.Identity),
 	}
-	if s.keys, err = record.NewKeys(cfg.Election.Namespace, cfg.Election.Name); err != nil {
+	if s.keys, err = candidate.NewKeys(cfg.Election.Namespace, cfg.Election.Name); err != nil {
 		return nil, err
 	}
 	e := cfg.Election

@@ -13,8 +13,7 @@ import (
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/backoff"
-	"github.com/ndyakov/go-redlock/internal/names"
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
@@ -122,7 +121,7 @@ func (s *survey) readRow(ctx context.Context, r *row, n scan.Name, kind scan.Kin
 	}
 	if withHistory {
 		var err error
-		if r.stored, err = election.History(ctx, s.cfg.Manager, n.Namespace, n.Name); err == nil || runs.IsForbidden(err) {
+		if r.stored, err = election.History(ctx, s.cfg.Manager, n.Namespace, n.Name); err == nil || candidate.IsForbidden(err) {
 			r.historyOf = Term{Leader: r.Leader, Epoch: r.Epoch, since: r.Since}
 		}
 	}
@@ -143,21 +142,19 @@ func (s *survey) readRow(ctx context.Context, r *row, n scan.Name, kind scan.Kin
 }
 
 func (s *survey) readElection(ctx context.Context, n scan.Name, kind scan.Kind) Election {
-	e, keys := Election{Name: n.Name}, names.KeysOf(n.Namespace, n.Name)
+	e, keys := Election{Name: n.Name}, candidate.KeysOf(n.Namespace, n.Name)
 	if s.cfg.AllNamespaces {
 		e.Name = n.Namespace + "/" + n.Name
 	}
-	h, held, err := s.cfg.Manager.Holder(ctx, keys.Lease)
+	h, err := candidate.Read(ctx, s.cfg.Manager, keys)
 	if err == nil && kind&scan.Job != 0 {
-		e.LastRun, err = runs.Summarize(ctx, s.cfg.Manager, keys.LastRun, h.FencingToken)
+		e.LastRun, err = runs.Summarize(ctx, s.cfg.Manager, keys.LastRun, h.Epoch)
 	}
-	if e.Unknown = err != nil; e.Unknown || !held {
+	if e.Unknown = err != nil; e.Unknown || !h.Held() {
 		return e
 	}
-	r := record.Decode(h, h.TTL)
-	e.Leader, e.Epoch, e.Since = r.HolderIdentity, h.FencingToken, r.AcquireTime.Time
-	e.Advertised = record.Advertised(h.Metadata)
-	e.Left, e.Lease = h.TTL.Milliseconds(), 1000*int64(r.LeaseDurationSeconds)
+	e.Leader, e.Epoch, e.Since, e.Advertised = h.HolderIdentity, h.Epoch, h.AcquireTime, h.Advertised
+	e.Left, e.Lease = h.TTL.Milliseconds(), cmp.Or(h.LeaseDuration(), h.TTL).Milliseconds()
 	for i, m := range s.each {
 		if !s.nodes[i].Up {
 			continue

@@ -13,7 +13,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/web"
-	"github.com/ndyakov/go-redlock/internal/record"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -35,7 +35,7 @@ type UI struct{ cfg Config }
 // New returns a UI, which does nothing before Run. An error names a namespace or a name that no election can have.
 func New(cfg Config) (*UI, error) {
 	for _, name := range append([]string{"any"}, cfg.Names...) {
-		if _, err := record.NewKeys(cfg.Namespace, name); err != nil {
+		if _, err := candidate.NewKeys(cfg.Namespace, name); err != nil {
 			return nil, fmt.Errorf("ui: %w", err)
 		}
 	}

@@ -12,8 +12,8 @@ import (
 // ErrReassigned is the cause of Work's context, together with election.ErrStopping, if the shard is handed over to another member.
 var ErrReassigned = errors.New("shard is reassigned to another member")
 
-// candidate is this member's part in the election of one shard. Its plain fields belong to the goroutine of Member.Run.
-type candidate struct {
+// shardElection is this member's part in the election of one shard. Its plain fields belong to the goroutine of Member.Run.
+type shardElection struct {
 	m       *Member
 	shard   int
 	elector *election.Elector
@@ -28,8 +28,8 @@ type candidate struct {
 	working  atomic.Bool          // Work has not returned
 }
 
-func newCandidate(m *Member, shard int) (*candidate, error) {
-	c := &candidate{m: m, shard: shard, assigned: make(chan context.Context, 1)}
+func newShardElection(m *Member, shard int) (*shardElection, error) {
+	c := &shardElection{m: m, shard: shard, assigned: make(chan context.Context, 1)}
 	cfg := m.cfg.election(shard)
 	cfg.Callbacks.OnStartedLeading = c.lead
 	cfg.Callbacks.OnStoppedLeading = c.stopped
@@ -42,7 +42,7 @@ func newCandidate(m *Member, shard int) (*candidate, error) {
 }
 
 // begin joins the election until end is called. The context of Work has the values of ctx.
-func (c *candidate) begin(ctx context.Context) {
+func (c *shardElection) begin(ctx context.Context) {
 	ctx, c.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	c.ended, c.begun = make(chan error, 1), time.Now()
 	go func(ended chan<- error) {
@@ -52,13 +52,13 @@ func (c *candidate) begin(ctx context.Context) {
 }
 
 // end ends Work with this cause, and then leaves the election.
-func (c *candidate) end(cause error) {
+func (c *shardElection) end(cause error) {
 	c.left = time.Now()
 	c.stop(cause)
 }
 
 // reap returns the error of the elector if it has ended.
-func (c *candidate) reap() error {
+func (c *shardElection) reap() error {
 	if c.stop == nil {
 		return nil
 	}
@@ -72,19 +72,19 @@ func (c *candidate) reap() error {
 	}
 }
 
-func (c *candidate) isRunning() bool { return c.stop != nil }
+func (c *shardElection) isRunning() bool { return c.stop != nil }
 
 // isMoving reports whether end was called, and the elector still runs.
-func (c *candidate) isMoving() bool { return !c.left.IsZero() }
+func (c *shardElection) isMoving() bool { return !c.left.IsZero() }
 
 // isLeading reports whether this member leads the shard. It is safe for concurrent use.
-func (c *candidate) isLeading() bool { return c.elector.IsLeader() }
+func (c *shardElection) isLeading() bool { return c.elector.IsLeader() }
 
 // isBusy reports whether Work still runs although the shard is lost. It is safe for concurrent use.
-func (c *candidate) isBusy() bool { return c.working.Load() && !c.isLeading() }
+func (c *shardElection) isBusy() bool { return c.working.Load() && !c.isLeading() }
 
 // lead is OnStartedLeading of the election.
-func (c *candidate) lead(ctx context.Context) {
+func (c *shardElection) lead(ctx context.Context) {
 	c.working.Store(true)
 	defer notify(c.m.wake)
 	defer c.working.Store(false)
@@ -110,7 +110,7 @@ func (c *candidate) lead(ctx context.Context) {
 	}
 }
 
-func (c *candidate) fenceFloor(ctx context.Context) (uint64, error) {
+func (c *shardElection) fenceFloor(ctx context.Context) (uint64, error) {
 	floor, err := c.m.cfg.FenceFloor(ctx, c.shard)
 	if err != nil && !errors.Is(ctx.Err(), context.Canceled) { // ctx also ends when FenceFloor takes too long
 		c.m.failures.note(c.shard)
@@ -118,7 +118,7 @@ func (c *candidate) fenceFloor(ctx context.Context) (uint64, error) {
 	return floor, err
 }
 
-func (c *candidate) onAssigned(ctx context.Context) {
+func (c *shardElection) onAssigned(ctx context.Context) {
 	defer func() { c.assigned <- ctx }()
 	if c.m.cfg.OnAssigned != nil {
 		c.m.cfg.OnAssigned(c.shard)
@@ -126,7 +126,7 @@ func (c *candidate) onAssigned(ctx context.Context) {
 }
 
 // stopped is OnStoppedLeading of the election.
-func (c *candidate) stopped() {
+func (c *shardElection) stopped() {
 	if ctx := <-c.assigned; errors.Is(context.Cause(ctx), election.ErrSteppedDown) && !errors.Is(context.Cause(ctx), election.ErrUnhealthy) {
 		c.m.failures.note(c.shard) // somebody wants another member to lead it
 	}

@@ -1,0 +1,66 @@
+package election
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// waitUntilEligible observes the election without taking part in it: until the work of t has returned, even if ctx ends
+// earlier, and after StepDown for another RetryPeriod. The next campaign reports why observing has ended early.
+func (e *Elector) waitUntilEligible(ctx context.Context, w *redlock.Watch, t *term) {
+	_ = e.observeUntil(ctx, w, t.Returned())
+	<-t.Returned().Done()
+	t.EndDelay(ctx)
+
+	if errors.Is(t.Cause(), ErrSteppedDown) {
+		pause, cancel := context.WithTimeout(ctx, e.cfg.RetryPeriod)
+		defer cancel()
+		_ = e.observeUntil(ctx, w, pause)
+	}
+}
+
+// observeUntil notes who leads, and returns nil when until has ended. It fails if ctx ends or the Manager is closed before.
+func (e *Elector) observeUntil(ctx context.Context, w *redlock.Watch, until context.Context) error {
+	if until.Err() != nil {
+		return nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(until, cancel)()
+	err := candidate.Follow(ctx, w, e.cfg.LeaseDuration, e.cfg.RetryPeriod, func() (candidate.Holder, error) {
+		h, err := e.readHolder(ctx)
+		e.noteResult(ctx, err)
+		return h, err
+	})
+	if until.Err() != nil {
+		return nil
+	}
+	return err
+}
+
+// readHolder reads who holds the lease, and notes it.
+func (e *Elector) readHolder(ctx context.Context) (candidate.Holder, error) {
+	h, err := e.candidate.Read(ctx, e.cfg.LeaseDuration)
+	switch {
+	case err != nil:
+	case !h.Held() || e.candidate.IsOwn(h): // its own lease is being released, or expires
+		e.noteVacancy()
+	default:
+		e.noteLeader(h)
+	}
+	return h, err
+}
+
+// noteLeader notes that h leads, which may be this candidate.
+func (e *Elector) noteLeader(h candidate.Holder) {
+	e.notifier.notify(leaderOf(h))
+	if e.candidate.Observe(h) {
+		e.logger.V(1).Info("New leader", "leader", h.HolderIdentity, "epoch", h.Epoch)
+	}
+}
+
+// noteVacancy notes that nobody leads.
+func (e *Elector) noteVacancy() { e.notifier.notify(Leader{}) }

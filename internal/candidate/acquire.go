@@ -1,0 +1,104 @@
+package candidate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// Attempt describes the term that a driver asks for.
+type Attempt struct {
+	LeaseDuration time.Duration
+	RenewDeadline time.Duration // 0 for the whole validity
+	RenewEvery    time.Duration // 0 if the driver calls Term.Renew
+	FloorTimeout  Timeout       // of Config.FenceFloor; zero for the LeaseDuration
+
+	// Floor is a number that the epoch must exceed, besides that of Config.FenceFloor.
+	Floor uint64
+
+	// AwaitDelay waits for the end of a lock delay, which otherwise refuses the attempt.
+	AwaitDelay bool
+
+	// Record is for a driver that is told what to store. Acquire fills in the times and the advertised value. Without it the record
+	// has the candidate's own identity and count of transitions.
+	Record *Record
+}
+
+// Timeout is a duration, with the name by which the user knows it.
+type Timeout struct {
+	After time.Duration
+	Name  string
+}
+
+// Acquire makes one attempt to acquire the lease. If IsContended is true of the error, somebody else has it, or may still have it.
+func (c *Candidate) Acquire(ctx context.Context, a Attempt) (*Term, error) {
+	t := c.newTerm(&a)
+	acquire := t.Lock.TryLock
+	if a.AwaitDelay {
+		acquire = t.Lock.TryLockAfterDelay
+	}
+	err := acquire(ctx)
+	c.noteAttempt(t, err)
+	if err != nil {
+		return nil, err
+	}
+	t.Epoch = t.Lock.FencingToken()
+	return t, nil
+}
+
+func (c *Candidate) newTerm(a *Attempt) *Term {
+	t := &Term{Election: c.Election, candidate: c, leaseDuration: a.LeaseDuration}
+	t.record = *cmp.Or(a.Record, &Record{HolderIdentity: c.Identity, LeaderTransitions: c.lastTransitions() + 1})
+	t.record.LeaseDurationSeconds = int(math.Ceil(a.LeaseDuration.Seconds()))
+	t.record.AcquireTime = time.Now().Truncate(time.Second) // as others read it
+	t.record.Advertised = c.cfg.Advertise
+	t.Lock = c.cfg.Manager.NewLock(c.Keys.Lease, append(c.lockOptions(a), redlock.WithMetadata(t.record.encode()))...)
+	return t
+}
+
+func (c *Candidate) lockOptions(a *Attempt) []redlock.LockOption {
+	validity := c.cfg.Manager.Validity(a.LeaseDuration)
+	options := []redlock.LockOption{
+		redlock.WithExpiry(a.LeaseDuration),
+		redlock.WithAttempts(1),
+		redlock.WithLockDelay(c.witness),
+		redlock.WithRenewDeadline(min(cmp.Or(a.RenewDeadline, validity), validity)),
+	}
+	if a.RenewEvery > 0 {
+		options = append(options, redlock.WithAutoRenew(a.RenewEvery))
+	}
+	if c.counterKey != "" {
+		options = append(options, redlock.WithQuorumFencing(c.counterKey))
+	}
+	if c.cfg.FenceFloor != nil || a.Floor > 0 {
+		options = append(options, redlock.WithFenceFloor(c.floor(a.Floor, cmp.Or(a.FloorTimeout, Timeout{a.LeaseDuration, "the TTL of the lease"}))))
+	}
+	if !c.isJob {
+		options = append(options, redlock.WithIdentity(c.Identity))
+	}
+	if c.Metrics != nil {
+		options = append(options, redlock.WithRenewalTimer(c.Metrics.ObserveRenewal))
+	}
+	return options
+}
+
+// floor returns a function for the higher of known and the result of Config.FenceFloor.
+func (c *Candidate) floor(known uint64, timeout Timeout) func(context.Context) (uint64, error) {
+	return func(ctx context.Context) (uint64, error) {
+		if c.cfg.FenceFloor == nil {
+			return known, nil
+		}
+		bounded, cancel := context.WithTimeout(ctx, timeout.After)
+		defer cancel()
+		floor, err := c.cfg.FenceFloor(bounded)
+		if err != nil && bounded.Err() != nil && ctx.Err() == nil {
+			// err is not wrapped: a DeadlineExceeded would say that the caller has given up.
+			err = fmt.Errorf("Config.FenceFloor: no result within %s, %v: %v", timeout.Name, timeout.After, err)
+		}
+		return max(floor, known), err
+	}
+}

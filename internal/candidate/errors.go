@@ -1,0 +1,51 @@
+package candidate
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// The causes with which the context of work ends, under every driver. Package election exports and explains them.
+var (
+	ErrLost        = fmt.Errorf("leadership lost: %w", redlock.ErrLockLost)
+	ErrSteppedDown = errors.New("leader is stepping down")
+	ErrUnhealthy   = fmt.Errorf("%w: it is unhealthy", ErrSteppedDown)
+	ErrStopping    = errors.New("leader is stopping")
+)
+
+// IsContended reports whether an attempt has failed because another process has the lease, or may still have it.
+func IsContended(err error) bool {
+	var q *redlock.QuorumError
+	return errors.As(err, &q) && q.Contended()
+}
+
+// IsTaken is IsContended without the lock delay: another process does have the lease.
+func IsTaken(err error) bool { return IsContended(err) && redlock.DelayOf(err) == 0 }
+
+// IsSplit reports whether candidates may have collided, each with a part of the nodes.
+func IsSplit(err error) bool {
+	var q *redlock.QuorumError
+	return errors.As(err, &q) && q.Split()
+}
+
+// IsForbidden reports whether the Redis user lacks a right.
+func IsForbidden(err error) bool {
+	return anyNode(err, func(err error) bool { return redis.HasErrorPrefix(err, "NOPERM") })
+}
+
+// IsClosed reports whether the Manager or a client is closed.
+func IsClosed(err error) bool {
+	return errors.Is(err, redlock.ErrClosed) || anyNode(err, func(err error) bool { return errors.Is(err, redis.ErrClosed) })
+}
+
+// anyNode tests err, and the errors of its nodes.
+func anyNode(err error, is func(error) bool) bool {
+	var q *redlock.QuorumError
+	return is(err) || errors.As(err, &q) && slices.ContainsFunc(slices.Collect(maps.Values(q.NodeErrors)), is)
+}

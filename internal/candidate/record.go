@@ -1,0 +1,113 @@
+package candidate
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"time"
+	"unicode/utf8"
+
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// Record is the metadata of a lease: client-go's LeaderElectionRecord with Advertised, and without RenewTime, which follows from
+// the TTL. All drivers store it, so their candidates compete for the same lease.
+type Record struct {
+	HolderIdentity       string    `json:"holderIdentity"`
+	LeaseDurationSeconds int       `json:"leaseDurationSeconds"`
+	AcquireTime          time.Time `json:"acquireTime"` // in whole seconds
+	LeaderTransitions    int       `json:"leaderTransitions"`
+	Strategy             string    `json:"strategy,omitempty"`
+	PreferredHolder      string    `json:"preferredHolder,omitempty"`
+	Advertised           string    `json:"advertised,omitempty"`
+}
+
+// LeaseDuration returns the TTL of the lease after a renewal, rounded up to seconds. It is 0 for an UnknownHolder.
+func (r Record) LeaseDuration() time.Duration {
+	return time.Duration(r.LeaseDurationSeconds) * time.Second
+}
+
+func (r Record) encode() string {
+	r.AcquireTime = r.AcquireTime.UTC()
+	text, err := json.Marshal(r)
+	if err != nil {
+		panic(err) // strings, numbers and times can always be encoded
+	}
+	return string(text)
+}
+
+// Holder is a term as one read shows it. The zero Holder means that the lease is free.
+type Holder struct {
+	Record
+	Epoch uint64
+	TTL   time.Duration // that remains
+}
+
+// UnknownHolder is the identity of a holder without a record, such as a plain redlock.Lock with the same key.
+const UnknownHolder = "unknown"
+
+func newHolder(r Record, epoch uint64, ttl time.Duration) Holder {
+	r.LeaderTransitions = transitions(epoch, r.LeaderTransitions)
+	return Holder{Record: r, Epoch: epoch, TTL: ttl}
+}
+
+// decode takes the results of redlock.Manager.Holder.
+func decode(h redlock.Holder, held bool, err error) (Holder, error) {
+	if !held {
+		return Holder{}, err
+	}
+	var r Record
+	if json.Unmarshal([]byte(h.Metadata), &r) != nil || r.HolderIdentity == "" {
+		r = Record{HolderIdentity: UnknownHolder}
+	}
+	if !r.AcquireTime.IsZero() {
+		r.AcquireTime = r.AcquireTime.Local()
+	}
+	return newHolder(r, h.FencingToken, h.TTL), nil
+}
+
+// Held reports whether somebody has the lease.
+func (h Holder) Held() bool { return h.HolderIdentity != "" }
+
+// SameTerm reports whether both show the same acquisition.
+func (h Holder) SameTerm(other Holder) bool {
+	return h.HolderIdentity == other.HolderIdentity && h.Epoch == other.Epoch &&
+		h.LeaderTransitions == other.LeaderTransitions && h.AcquireTime.Equal(other.AcquireTime)
+}
+
+// transitions returns the LeaderTransitions of a term: its epoch less one. Without an epoch, or with one that does not fit the 32
+// bits of a Lease, it is what the candidates have counted.
+func transitions(epoch uint64, counted int) int {
+	if epoch == 0 || epoch > math.MaxInt32 {
+		return counted
+	}
+	return int(epoch - 1)
+}
+
+const (
+	maxAdvertised = 4 << 10 // bytes
+	maxNumbers    = 256     // the room in a record for durations, times and counts
+)
+
+// CheckAdvertised returns an error that begins with field if value cannot be advertised.
+func CheckAdvertised(field, value string) error {
+	switch {
+	case len(value) > maxAdvertised:
+		return fmt.Errorf("%s is %d bytes long: at most %d bytes can be advertised", field, len(value), maxAdvertised)
+	case !utf8.ValidString(value):
+		return fmt.Errorf("%s is %d bytes long: it must be valid UTF-8", field, len(value))
+	default:
+		return nil
+	}
+}
+
+func checkIdentity(identity, advertised string) error {
+	switch {
+	case len(Record{HolderIdentity: identity, Advertised: advertised}.encode()) > redlock.MaxMetadata-maxNumbers:
+		return fmt.Errorf("Identity is %d bytes long: with it the record would exceed %d bytes", len(identity), redlock.MaxMetadata)
+	case !utf8.ValidString(identity):
+		return fmt.Errorf("Identity is %d bytes long: it must be valid UTF-8", len(identity))
+	default:
+		return nil
+	}
+}

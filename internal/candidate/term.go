@@ -1,0 +1,178 @@
+package candidate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// Term is one period of leadership, from the acquisition of the lease to its loss or release. It is safe for concurrent use.
+// The Term of a context may have only an Epoch: see WithEpoch.
+type Term struct {
+	Epoch    uint64
+	Election string        // namespace/name
+	Lock     *redlock.Lock // used for this term only
+
+	candidate     *Candidate
+	record        Record
+	leaseDuration time.Duration
+
+	// Set by Begin.
+	work         context.Context // ends when the work is told to stop
+	cancelWork   context.CancelCauseFunc
+	returned     context.Context // ends when the work has returned
+	markReturned context.CancelFunc
+	unhealthy    context.Context // ends when the health check has failed too often
+
+	mu          sync.Mutex
+	unrenewed   bool        // the last Renew has failed
+	steppedDown bool        // also if the work had been told to stop for another reason before
+	toldAt      time.Time   // when the work was told to stop
+	overdue     *time.Timer // logs work that does not return
+	endedAt     time.Time
+}
+
+// Held reports whether the lease is valid now. t may be nil.
+func (t *Term) Held() bool { return t != nil && t.Lock.Held() }
+
+// Holder returns t as others read it when it begins.
+func (t *Term) Holder() Holder { return newHolder(t.record, t.Epoch, t.leaseDuration) }
+
+// LeaseDuration returns the TTL of the lease.
+func (t *Term) LeaseDuration() time.Duration { return t.leaseDuration }
+
+// Begin notes that the work begins, and returns its context. That has t and the values of parent, and only Stop ends it.
+func (t *Term) Begin(parent context.Context) context.Context {
+	t.work, t.cancelWork = context.WithCancelCause(With(context.WithoutCancel(parent), t))
+	t.returned, t.markReturned = context.WithCancel(context.Background())
+	t.unhealthy = t.candidate.Health.Unhealthy()
+	t.candidate.latest.Store(t)
+	return t.work
+}
+
+// Renew renews a lease that is not renewed automatically.
+func (t *Term) Renew(ctx context.Context) error {
+	err := t.Lock.Extend(ctx, t.leaseDuration)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.unrenewed = err != nil && !errors.Is(err, context.Canceled)
+	return err
+}
+
+// Proclaim replaces the advertised value. Its errors are those of redlock.Lock.SetMetadata.
+func (t *Term) Proclaim(ctx context.Context, value string) error {
+	r := t.record
+	r.Advertised = value
+	return t.Lock.SetMetadata(ctx, r.encode())
+}
+
+// OnLoss calls f in another goroutine when the lease is lost, or has been, unless stop is called first.
+func (t *Term) OnLoss(f func()) (stop func()) {
+	lease, cancel := t.Lock.Context(context.Background())
+	stopWaiting := context.AfterFunc(lease, func() {
+		if errors.Is(context.Cause(lease), redlock.ErrLockLost) {
+			f()
+		}
+	})
+	return func() {
+		stopWaiting()
+		cancel()
+	}
+}
+
+// StopCause returns why the work that has begun must stop now, or nil.
+func (t *Term) StopCause() error {
+	switch {
+	case !t.Held():
+		return ErrLost
+	case t.unhealthy.Err() != nil:
+		return fmt.Errorf("%w: %w", ErrUnhealthy, context.Cause(t.unhealthy))
+	case t.SteppedDown():
+		return ErrSteppedDown
+	default:
+		return nil
+	}
+}
+
+// AwaitStopCause waits until there is a StopCause. When ctx ends first, it returns ErrStopping.
+func (t *Term) AwaitStopCause(ctx context.Context) error {
+	select {
+	case <-t.Lock.Lost():
+	case <-t.unhealthy.Done():
+	case <-t.Lock.ReleaseRequested():
+	case <-t.work.Done(): // somebody has called Stop
+		return context.Cause(t.work)
+	case <-ctx.Done():
+		return fmt.Errorf("%w: %w", ErrStopping, context.Cause(ctx))
+	}
+	return t.StopCause()
+}
+
+// SteppedDown reports whether this leader gives way to others, by itself or because it was asked to.
+func (t *Term) SteppedDown() bool {
+	select {
+	case <-t.Lock.ReleaseRequested():
+		return true
+	default:
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		return t.steppedDown
+	}
+}
+
+// End notes that this candidate no longer leads. It reports whether the lease was lost.
+func (t *Term) End() (lost bool) {
+	t.mu.Lock()
+	t.endedAt = time.Now()
+	if t.overdue != nil {
+		t.overdue.Stop()
+	}
+	unrenewed := t.unrenewed
+	t.mu.Unlock()
+
+	err := t.Lock.Err()
+	lost = errors.Is(err, redlock.ErrLockLost)
+	switch metrics := t.candidate.Metrics; {
+	case metrics == nil:
+	case lost:
+		metrics.CountLoss(redlock.ReasonForLoss(err))
+	case unrenewed: // the driver has given up first
+		metrics.CountLoss(redlock.LossUnreachable)
+	}
+	return lost
+}
+
+// Leading reports whether the lease is held, and End has not been called. t may be nil.
+func (t *Term) Leading() bool {
+	if !t.Held() {
+		return false
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.endedAt.IsZero()
+}
+
+// LeaveToExpire ends the renewals of a lease that is not released.
+func (t *Term) LeaveToExpire() { t.Lock.StopRenewing() }
+
+// Release releases the lease, and tells the history why. Its errors are those of redlock.Lock.Unlock.
+func (t *Term) Release(ctx context.Context) error {
+	switch cause := t.Cause(); {
+	case errors.Is(cause, ErrUnhealthy):
+		t.Lock.SetEndReason(redlock.EndUnhealthy)
+	case errors.Is(cause, ErrSteppedDown):
+		t.Lock.SetEndReason(redlock.EndSteppedDown)
+	}
+	return t.Lock.Unlock(ctx)
+}
+
+// EndDelay lets others lead if the lease has vanished from Redis. Call it when the work has stopped.
+func (t *Term) EndDelay(ctx context.Context) {
+	if redlock.ReasonForLoss(t.Lock.Err()) == redlock.LossGone {
+		_ = t.Lock.Unlock(ctx)
+	}
+}

@@ -1,0 +1,136 @@
+package runs
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+	"unicode/utf8"
+
+	"github.com/alicebob/miniredis/v2"
+	"github.com/go-logr/logr"
+	"go.uber.org/goleak"
+
+	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+const lastRunKey = "{/job}:last-run"
+
+func inBubble(t *testing.T, test func(*testing.T, *miniredis.Miniredis, Settings)) {
+	synctest.Test(t, func(t *testing.T) {
+		server, client := bubble.Redis(t)
+		m, err := redlock.New(client())
+		check(t, err)
+		defer m.Close()
+		test(t, server, Settings{Manager: m, Identity: "a", Expiry: time.Minute})
+	})
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAttemptsAreCountedForEachTick(t *testing.T) {
+	tick := time.Now()
+	first := Record{}.Begin(tick, "a", 1, tick)
+	again := first.Begin(tick, "b", 2, tick)
+	next := again.Begin(tick.Add(time.Hour), "a", 3, tick)
+	if first.Attempt != 1 || again.Attempt != 2 || next.Attempt != 1 || !next.Through.Equal(next.Tick) {
+		t.Errorf("the records are %+v, %+v and %+v", first, again, next)
+	}
+}
+
+func TestSummarySaysHowTheLastRunHasEnded(t *testing.T) {
+	tick := time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
+	running := Record{}.Begin(tick, "a", 7, tick)
+	missed := running.Finish(nil, tick)
+	missed.LastMissed = tick.Add(time.Hour)
+	for _, c := range []struct {
+		record Record
+		held   uint64
+		want   string
+		bad    bool
+	}{
+		{Record{Through: tick}, 0, "waits for its first tick", false},
+		{running, 7, "running", false},
+		{running, 8, "interrupted: its process died, stopped or lost the lease", true},
+		{running.Finish(nil, tick), 0, "succeeded", false},
+		{running.Finish(ErrUnknown, tick), 0, "ended", false},
+		{running.Finish(errors.New("no disk"), tick), 0, "failed: no disk", true},
+		{missed, 0, "missed the tick of 2026-01-02 04:00:00 +00:00", true},
+	} {
+		if got, bad := c.record.result(c.held); got != c.want || bad != c.bad {
+			t.Errorf("%+v is %q, bad %v; want %q, %v", c.record, got, bad, c.want, c.bad)
+		}
+	}
+}
+
+func TestLongErrorIsCutBetweenTwoCharacters(t *testing.T) {
+	text := Record{}.Finish(errors.New(strings.Repeat("€", maxError)), time.Now()).Error
+	if len(text) != maxError/3*3 || !utf8.ValidString(text) {
+		t.Errorf("%d bytes are kept: %q", len(text), text)
+	}
+}
+
+func TestRecordAgesByTheClockOfRedis(t *testing.T) {
+	inBubble(t, func(t *testing.T, _ *miniredis.Miniredis, s Settings) {
+		job := s.NewJob("job", logr.Discard())
+		term, err := job.Acquire(t.Context(), 41)
+		check(t, err)
+		r := Record{}.Begin(time.Now(), "a", term.Epoch, time.Now())
+		r.CountedAgo = time.Second
+		check(t, job.Write(t.Context(), term, r))
+		check(t, term.Release(t.Context()))
+		if err := job.Write(t.Context(), term, Record{}); !errors.Is(err, redlock.ErrNotHeld) {
+			t.Errorf("after the term Write returns %v", err)
+		}
+		time.Sleep(time.Hour)
+		if got, err := job.Read(t.Context()); err != nil || got.Fence != 42 || got.CountedAgo != time.Hour+time.Second {
+			t.Errorf("it reads %+v, %v", got, err)
+		}
+	})
+}
+
+func TestRecordOfFormat1IsAnIdentity(t *testing.T) {
+	inBubble(t, func(t *testing.T, server *miniredis.Miniredis, s Settings) {
+		check(t, server.Set(lastRunKey, "web-1"))
+		server.SetTTL(lastRunKey, Keep-time.Hour)
+		r, err := Read(t.Context(), s.Manager, lastRunKey)
+		if err != nil || r.Identity != "web-1" || r.Outcome != Ended || r.CountedAgo != time.Hour || time.Since(r.Start) != time.Hour {
+			t.Errorf("it reads %+v, %v", r, err)
+		}
+	})
+}
+
+func TestGateLetsOneProcessRunEachTick(t *testing.T) {
+	inBubble(t, func(t *testing.T, _ *miniredis.Miniredis, s Settings) {
+		var gates [2]*Gate
+		for i := range gates {
+			var err error
+			gates[i], err = NewGate(s, 0)
+			check(t, err)
+		}
+		for tick := range 4 {
+			time.Sleep(time.Minute)
+			first, late := gates[tick%2], gates[1-tick%2]
+			turn, err := first.Enter(t.Context(), "job")
+			check(t, err)
+			check(t, turn.Finish(t.Context(), nil))
+			time.Sleep(2 * time.Second) // the lease is free again
+			if _, err := late.Enter(t.Context(), "job"); !candidate.IsContended(err) {
+				t.Fatalf("tick %d: the late process gets %v", tick, err)
+			}
+			if r, _ := Read(t.Context(), s.Manager, lastRunKey); r.Fence != turn.Epoch || r.Outcome != Succeeded {
+				t.Errorf("tick %d: the record is %+v", tick, r)
+			}
+		}
+	})
+}
