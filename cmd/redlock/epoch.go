@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
 // nodeCounter is the counter of epochs on one node. Its JSON names are part of the command's interface.
@@ -29,7 +31,7 @@ func newEpochCommand(g *globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "epoch NAME",
 		Short: "Show or raise the counter of epochs on every node",
-		Long: `Show or raise the counter of an election's epochs on every node.
+		Long: `Show or raise the counter of epochs on every node, for an election or a job.
 
 If Redis has lost the counter, raise it to the highest epoch that your data has seen. The next
 term gets a higher one. A counter is never lowered, and a leader keeps its term and its epoch.
@@ -54,7 +56,7 @@ The exit code is 0 only if it succeeds on every node; it is safe to repeat.`,
 				return err
 			}
 			defer c.Close()
-			counters, err := raiseCounters(cmd.Context(), c.Nodes, keys.Epoch, floor)
+			counters, err := g.raiseCounters(cmd.Context(), c.Nodes, keys, floor)
 			return errors.Join(err, o.write(cmd.OutOrStdout(), counters, func(w io.Writer, _ bool) { writeCounters(w, counters) }))
 		},
 	}
@@ -64,12 +66,20 @@ The exit code is 0 only if it succeeds on every node; it is safe to repeat.`,
 }
 
 // raiseCounters returns an entry for each node, also with an error. A floor of 0 only reads.
-func raiseCounters(ctx context.Context, nodes []conn.Node, key string, floor uint64) ([]nodeCounter, error) {
+func (g *globals) raiseCounters(ctx context.Context, nodes []conn.Node, keys candidate.Keys, floor uint64) ([]nodeCounter, error) {
 	counters, errs := make([]nodeCounter, len(nodes)), make([]error, len(nodes))
+	forbidden := make([]string, len(nodes))
 	var group sync.WaitGroup
 	for i, n := range nodes {
 		group.Go(func() {
-			if epoch, err := raiseCounter(ctx, n, key, floor); err != nil {
+			epoch, err := keys.HighestCounter(func(key string) (uint64, error) {
+				epoch, err := raiseCounter(ctx, n, key, floor)
+				if floor > 0 && candidate.IsForbidden(err) {
+					forbidden[i] = key
+				}
+				return epoch, err
+			})
+			if err != nil {
 				counters[i], errs[i] = nodeCounter{Node: n.Name, Error: err.Error()}, fmt.Errorf("%s: %w", n.Name, err)
 			} else {
 				counters[i] = nodeCounter{Node: n.Name, Epoch: &epoch}
@@ -77,30 +87,23 @@ func raiseCounters(ctx context.Context, nodes []conn.Node, key string, floor uin
 		})
 	}
 	group.Wait()
-	return counters, errors.Join(errs...)
+	err := errors.Join(errs...)
+	if key := cmp.Or(forbidden...); key != "" && err == nil {
+		g.warn(fmt.Sprintf("the Redis user may not raise %s; jobs in Go count in %s, all others in %s", key, keys.Fence, keys.Epoch))
+	}
+	return counters, err
 }
 
-// raiseScript compares strings, because Lua's numbers are exact only up to 2^53. It returns "" for a value that is no counter.
-const raiseScript = `
-local last, floor = redis.call('GET', KEYS[1]) or '0', ARGV[1]
-if last ~= '0' and not string.match(last, '^[1-9]%d*$') then return '' end
-if #last > #floor or #last == #floor and last >= floor then return last end
-redis.call('SET', KEYS[1], floor)
-return floor`
-
 func raiseCounter(ctx context.Context, n conn.Node, key string, floor uint64) (uint64, error) {
-	text, err := n.Client.Eval(ctx, raiseScript, []string{key}, floor).Text()
-	if err != nil && !redis.HasErrorPrefix(err, "WRONGTYPE") {
-		if !errors.As(err, new(redis.Error)) {
-			err = exitError{err, exitUnreachable}
-		}
-		return 0, err
-	}
-	epoch, err := strconv.ParseUint(text, 10, 63)
-	if err != nil {
+	epoch, err := n.Client.Eval(ctx, wire.RaiseCounter.Text, []string{key}, floor).Uint64()
+	switch {
+	case redis.HasErrorPrefix(err, wire.BadCounter), errors.Is(err, strconv.ErrRange), epoch > math.MaxInt64:
 		return 0, exitError{fmt.Errorf("%s is not a counter: use another name, or delete the key and use --raise", key), exitNoElection}
+	case err != nil && !errors.As(err, new(redis.Error)):
+		return 0, exitError{err, exitUnreachable}
+	default:
+		return epoch, err
 	}
-	return epoch, nil
 }
 
 func writeCounters(w io.Writer, counters []nodeCounter) {

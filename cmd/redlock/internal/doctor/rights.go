@@ -8,20 +8,12 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/wire"
 )
-
-// rightsScript returns the indexes of the commands that the user may not send; none before Redis 7, which cannot check this.
-const rightsScript = `
-if not redis.acl_check_cmd then return {} end
-local missing = {}
-for i, command in ipairs(ARGV) do
-  if not redis.acl_check_cmd(unpack(cjson.decode(command))) then missing[#missing + 1] = i end
-end
-return missing`
 
 // neededRights returns the commands that candidates send, as docs/acl.md lists them.
 func neededRights(keys candidate.Keys) [][]string {
-	lease, epoch, channel := keys.Lease, keys.Epoch, sibling(keys, "released")
+	lease, epoch, channel := keys.Lease, keys.Epoch, wire.ReleaseChannel(keys.Lease)
 	return [][]string{
 		{"GET", lease}, {"SET", lease, "x"}, {"DEL", lease}, {"PTTL", lease}, {"PEXPIRE", lease, "1"},
 		{"GET", epoch}, {"SET", epoch, "1"}, {"INCR", epoch}, {"PTTL", epoch},
@@ -29,18 +21,14 @@ func neededRights(keys candidate.Keys) [][]string {
 	}
 }
 
-// sibling returns another name in the slot of an election.
-func sibling(keys candidate.Keys, ending string) string {
-	return strings.TrimSuffix(keys.Lease, "lease") + ending
-}
-
 // rightsForDelay returns the commands without which candidates have only their own observations for the lock delay.
 func rightsForDelay(keys candidate.Keys) [][]string {
-	return [][]string{{"SET", sibling(keys, "term"), "x"}, {"SET", sibling(keys, "timer"), "x"}, {"INFO"}}
+	record, timer, _ := wire.DelayKeys(keys.Lease)
+	return [][]string{{"SET", record, "x"}, {"SET", timer, "x"}, {"INFO"}}
 }
 
 func rightsForHistory(keys candidate.Keys) [][]string {
-	key := sibling(keys, "history")
+	_, _, key := wire.DelayKeys(keys.Lease)
 	return [][]string{{"LPUSH", key, "x"}, {"LSET", key, "0", "x"}, {"LINDEX", key, "0"}, {"LTRIM", key, "0", "1"}}
 }
 
@@ -60,7 +48,7 @@ func missingRights(ctx context.Context, n conn.Node, needed [][]string) (finding
 		}
 		args[i] = text
 	}
-	missing, err := n.Client.Eval(ctx, rightsScript, nil, args...).Int64Slice()
+	missing, err := n.Client.Eval(ctx, wire.MissingRights.Text, nil, args...).Int64Slice()
 	if err != nil {
 		return nil
 	}

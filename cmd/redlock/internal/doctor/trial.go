@@ -12,28 +12,19 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/wire"
 )
-
-// trialScript takes a free lease and releases it in one step, which no candidate can observe. A server that cannot write refuses
-// the SET even if the lease is held. The TTL removes the key if the user may not.
-const trialScript = `
-if redis.call('SET', KEYS[1], 'doctor', 'NX', 'PX', 1) and redis.call('GET', KEYS[1]) == 'doctor' then
-  redis.call('PTTL', KEYS[1])
-  redis.call('PEXPIRE', KEYS[1], 1)
-  redis.call('DEL', KEYS[1])
-end
-return 1`
 
 // tryLease tries a lease on each node, because a majority would hide one that refuses, and then through the Manager. keys may be nil.
 func (r *Report) tryLease(ctx context.Context, c *conn.Connection, keys *candidate.Keys) {
 	key := "redlock:doctor:" + rand.Text()
 	if keys != nil {
-		key = sibling(*keys, "doctor:"+rand.Text())
+		key = strings.TrimSuffix(keys.Lease, "lease") + "doctor:" + rand.Text()
 	}
 	errs := make([]error, len(c.Nodes))
 	var group sync.WaitGroup
 	for i, n := range c.Nodes {
-		group.Go(func() { errs[i] = n.Client.Eval(ctx, trialScript, []string{key}).Err() })
+		group.Go(func() { errs[i] = n.Client.Eval(ctx, wire.Probe.Text, []string{key}).Err() })
 	}
 	group.Wait()
 	for i, n := range c.Nodes {
@@ -43,7 +34,7 @@ func (r *Report) tryLease(ctx context.Context, c *conn.Connection, keys *candida
 				r.noteUnchecked(n.Name + ": not checked: whether it grants a lease (give the NAME of an election whose keys the Redis user has)")
 				continue
 			}
-			err = n.Client.Eval(ctx, trialScript, []string{keys.Lease}).Err()
+			err = n.Client.Eval(ctx, wire.Probe.Text, []string{keys.Lease}).Err()
 		}
 		if errors.As(err, new(redis.Error)) { // the verdict names the silent ones
 			r.Findings = append(r.Findings, fmt.Sprintf("%s: it refuses a lease (%v): %s", n.Name, err, remedy(err)))
