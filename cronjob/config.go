@@ -1,6 +1,6 @@
 // Package cronjob runs scheduled jobs on one of several replicas, once for each tick, through deployments and outages.
 //
-// A tick is known by its scheduled time, and Redis has a record of the last one. So neither the clocks of the replicas nor their
+// A tick is known by its scheduled time, and Redis keeps the last run. So neither the clocks of the replicas nor their
 // start times matter. Each run has a lease of its own, so runs of a job do not overlap.
 //
 // A tick runs again if the end of its run was not recorded, and a paused process can write after its lease has ended. For effects
@@ -47,8 +47,8 @@ type Job struct {
 	TimeZone *time.Location
 
 	// Run does the work of the tick that was scheduled for this time. fence is higher for each run: send it with every write. The
-	// context ends when the lease is lost, at the Timeout, and after the TerminationGracePeriod. A run that fails is not repeated,
-	// and the text of its error is stored in Redis.
+	// context ends when the lease is lost (with election.ErrLost), at the Timeout, and after the TerminationGracePeriod. A run that
+	// fails is not repeated, and the text of its error is stored in Redis.
 	Run func(ctx context.Context, scheduled time.Time, fence uint64) error
 
 	// StartingDeadline is how late a tick may begin. Of several that are due, only the latest runs. Default: 1h.
@@ -71,7 +71,7 @@ type Config struct {
 	// Namespace keeps the jobs of different programs apart.
 	Namespace string
 
-	// Identity is the name of this replica in the record. Default: the host's, with some random letters.
+	// Identity is the name of this replica in the last run. Default: the host's, with some random letters.
 	Identity string
 
 	// LeaseDuration is the time after which the run of a process that has died is taken over. An outage of Redis may end a run if

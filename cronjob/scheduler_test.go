@@ -129,7 +129,7 @@ func TestRunThatTimesOutFailsAndIsNotRepeatedAfterALossOfData(t *testing.T) {
 func TestYearOfMissedSecondsKeepsThePhase(t *testing.T) {
 	j, then := Job{Schedule: Every(time.Second), TimeZone: time.UTC, StartingDeadline: time.Hour}, time.Unix(1e9, 250)
 	want := then.AddDate(1, 0, 0)
-	if p := j.plan(runs.Record{Through: then}, want.Add(time.Second/2)); !p.run.Equal(want) || p.missed > 2*maxCounted {
+	if p := j.plan(runs.LastRun{Through: then}, want.Add(time.Second/2)); !p.run.Equal(want) || p.missed > 2*maxCounted {
 		t.Errorf("%v runs after %d steps", p.run, p.missed)
 	}
 }

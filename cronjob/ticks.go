@@ -17,7 +17,7 @@ func (j *Job) next(t time.Time) time.Time {
 // plan is what the holder of a job's lease has to do.
 type plan struct {
 	run        time.Time // the tick, or zero
-	abandon    bool      // the run in the record, which has no end
+	abandon    bool      // the last run, which has no end
 	missed     int
 	lastMissed time.Time
 }
@@ -26,7 +26,7 @@ type plan struct {
 const maxCounted = 10_000
 
 // plan decides what follows r.
-func (j *Job) plan(r runs.Record, now time.Time) (p plan) {
+func (j *Job) plan(r runs.LastRun, now time.Time) (p plan) {
 	oldest := now.Add(-j.StartingDeadline)
 	miss := func() { p.missed, p.lastMissed, p.run = p.missed+1, p.run, time.Time{} }
 	for tick := j.next(r.Through); !tick.IsZero() && !tick.After(now); tick = j.next(tick) {
@@ -51,7 +51,7 @@ func (j *Job) plan(r runs.Record, now time.Time) (p plan) {
 }
 
 // isAhead reports whether a knows more than b.
-func isAhead(a, b runs.Record) bool {
+func isAhead(a, b runs.LastRun) bool {
 	switch aRuns, bRuns := a.Outcome == runs.Running, b.Outcome == runs.Running; {
 	case !a.Through.Equal(b.Through):
 		return a.Through.After(b.Through)

@@ -23,7 +23,7 @@ type worker struct {
 	counts counts
 
 	began time.Time
-	known runs.Record // the latest that it has read or made; it replaces one that Redis has lost
+	known runs.LastRun // the latest that it has read or made; it replaces one that Redis has lost
 }
 
 func (s *Scheduler) newWorker(j Job) *worker {
@@ -136,7 +136,7 @@ func (w *worker) claim(ctx context.Context) (*candidate.Term, error) {
 
 var errMissed = errors.New("a later tick is due, or the StartingDeadline has passed")
 
-// read updates what is known, and reports whether the record has to change.
+// read updates what is known, and reports whether the last run has to change.
 func (w *worker) read(ctx context.Context) (due bool, err error) {
 	r, err := w.redis.Read(ctx)
 	if err != nil || isAhead(w.known, r) {
@@ -149,7 +149,7 @@ func (w *worker) read(ctx context.Context) (due bool, err error) {
 	return r.Through.IsZero() || w.plan(r, w.s.now()) != plan{}, nil
 }
 
-func (w *worker) note(r runs.Record) {
+func (w *worker) note(r runs.LastRun) {
 	w.known = r
 	w.counts.lastSuccess.Store(max(r.LastSuccess.Unix(), 0))
 	if !r.Tick.IsZero() {

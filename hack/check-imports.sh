@@ -15,9 +15,9 @@ forbid() {
 	printf '%s: %s, but imports:\n%s\n' "$1" "$3" "$found"
 	status=1
 }
-forbid "./redlock ./connect" 'k8s\.io|prometheus' "must not need Kubernetes or Prometheus"
+forbid "./redlock ./connect ./internal/candidate ./internal/runs" 'k8s\.io|prometheus' "must not need Kubernetes or Prometheus"
 forbid ./cronjob 'k8s\.io' "must not need Kubernetes"
-forbid ./redlock/internal/... "^$module/redlock$" "must not know Manager or Lock"
+forbid "./redlock/internal/... ./internal/wire" "^$module/redlock$" "must not know Manager or Lock"
 forbid ./redlock/internal/quorum 'redis|^net$' "must do no I/O"
 forbid ./election "^$module/resourcelock" "must not depend on the other way to elect"
 forbid ./shards "^$module/resourcelock" "must not depend on the other way to elect"

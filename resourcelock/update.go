@@ -59,7 +59,7 @@ func (l *Lock) acquire(ctx context.Context, ler rl.LeaderElectionRecord) error {
 	attempt := candidate.Attempt{
 		LeaseDuration: ttl,
 		FloorTimeout:  candidate.Timeout{After: callTimeout(ttl), Name: "a third of the lease duration"},
-		Record: &candidate.Record{
+		Metadata: &candidate.Metadata{
 			HolderIdentity: ler.HolderIdentity, LeaderTransitions: ler.LeaderTransitions,
 			Strategy: string(ler.Strategy), PreferredHolder: ler.PreferredHolder,
 		},

@@ -68,7 +68,7 @@ func isComplete(result watchdog.Result, toldToEnd bool) bool {
 }
 
 // noteSkipped logs that the command is skipped. It also prints that at a terminal, but not under cron, which would send it by mail.
-func (r *runner) noteSkipped(last runs.Record) {
+func (r *runner) noteSkipped(last runs.LastRun) {
 	r.g.log.Info("Nothing to do: the command has already run", "lease", r.lease, "by", last.Identity, "ago", last.CountedAgo.String())
 	if isInteractive() {
 		fmt.Fprint(os.Stderr, line(fmt.Sprintf("redlock: nothing to do: %s has run %s %v ago, see --within", last.Identity, r.lease, last.CountedAgo.Round(time.Second))))

@@ -44,7 +44,7 @@ type runner struct {
 	args  []string
 
 	lastRunKey string
-	lastRun    runs.Record // with --once
+	lastRun    runs.LastRun // with --once
 	elector    *election.Elector
 	claimed    atomic.Bool // with --once: by lead or by giveUp, which decides the result
 	started    boottime.Instant

@@ -23,9 +23,9 @@ type Attempt struct {
 	// AwaitDelay waits for the end of a lock delay, which otherwise refuses the attempt.
 	AwaitDelay bool
 
-	// Record is for a driver that is told what to store. Acquire fills in the times and the advertised value. Without it the record
+	// Metadata is for a driver that is told what to store. Acquire fills in the times and the advertised value. Without it the lease
 	// has the candidate's own identity and count of transitions.
-	Record *Record
+	Metadata *Metadata
 }
 
 // Timeout is a duration, with the name by which the user knows it.
@@ -52,11 +52,11 @@ func (c *Candidate) Acquire(ctx context.Context, a Attempt) (*Term, error) {
 
 func (c *Candidate) newTerm(a *Attempt) *Term {
 	t := &Term{Election: c.Election, candidate: c, leaseDuration: a.LeaseDuration}
-	t.record = *cmp.Or(a.Record, &Record{HolderIdentity: c.Identity, LeaderTransitions: c.lastTransitions() + 1})
-	t.record.LeaseDurationSeconds = int(math.Ceil(a.LeaseDuration.Seconds()))
-	t.record.AcquireTime = time.Now().Truncate(time.Second) // as others read it
-	t.record.Advertised = c.cfg.Advertise
-	t.Lock = c.cfg.Manager.NewLock(c.Keys.Lease, append(c.lockOptions(a), redlock.WithMetadata(t.record.encode()))...)
+	t.metadata = *cmp.Or(a.Metadata, &Metadata{HolderIdentity: c.Identity, LeaderTransitions: c.lastTransitions() + 1})
+	t.metadata.LeaseDurationSeconds = int(math.Ceil(a.LeaseDuration.Seconds()))
+	t.metadata.AcquireTime = time.Now().Truncate(time.Second) // as others read it
+	t.metadata.Advertised = c.cfg.Advertise
+	t.Lock = c.cfg.Manager.NewLock(c.Keys.Lease, append(c.lockOptions(a), redlock.WithMetadata(t.metadata.encode()))...)
 	return t
 }
 

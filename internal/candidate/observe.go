@@ -73,7 +73,7 @@ func (c *Candidate) noteAttempt(t *Term, err error) {
 		return
 	}
 	if o.uncertainSince.IsZero() {
-		o.uncertainSince = t.record.AcquireTime
+		o.uncertainSince = t.metadata.AcquireTime
 	}
 	o.uncertainUntil = time.Now().Add(t.leaseDuration)
 }

@@ -18,7 +18,7 @@ type Term struct {
 	Lock     *redlock.Lock // used for this term only
 
 	candidate     *Candidate
-	record        Record
+	metadata      Metadata
 	leaseDuration time.Duration
 
 	// Set by Begin.
@@ -40,7 +40,7 @@ type Term struct {
 func (t *Term) Held() bool { return t != nil && t.Lock.Held() }
 
 // Holder returns t as others read it when it begins.
-func (t *Term) Holder() Holder { return newHolder(t.record, t.Epoch, t.leaseDuration) }
+func (t *Term) Holder() Holder { return newHolder(t.metadata, t.Epoch, t.leaseDuration) }
 
 // LeaseDuration returns the TTL of the lease.
 func (t *Term) LeaseDuration() time.Duration { return t.leaseDuration }
@@ -65,9 +65,9 @@ func (t *Term) Renew(ctx context.Context) error {
 
 // Proclaim replaces the advertised value. Its errors are those of redlock.Lock.SetMetadata.
 func (t *Term) Proclaim(ctx context.Context, value string) error {
-	r := t.record
-	r.Advertised = value
-	return t.Lock.SetMetadata(ctx, r.encode())
+	m := t.metadata
+	m.Advertised = value
+	return t.Lock.SetMetadata(ctx, m.encode())
 }
 
 // OnLoss calls f in another goroutine when the lease is lost, or has been, unless stop is called first.

@@ -75,8 +75,8 @@ type Turn struct {
 	job        *gatedJob
 	tick       time.Time
 	since      time.Time // a run of a later tick stands for this one
-	record     Record
-	unrecorded bool // the Redis user has no right to the record
+	lastRun    LastRun
+	unrecorded bool // the Redis user has no right to the last run
 }
 
 // Enter is called at a tick. It returns a Turn that has the lease, or an error that is contended if the tick is another's. It retries
@@ -115,7 +115,7 @@ func (t *Turn) try(ctx context.Context) (retry bool, err error) {
 		return !candidate.IsContended(err) || !t.isHolderRunning(ctx), err
 	}
 	last, err := t.job.Read(ctx)
-	switch t.record = last.Begin(t.tick, t.gate.settings.Identity, t.Epoch, time.Now()); {
+	switch t.lastRun = last.Begin(t.tick, t.gate.settings.Identity, t.Epoch, time.Now()); {
 	case candidate.IsForbidden(err):
 		t.unrecorded = true // only MinHold keeps others from running this tick
 		return false, nil
@@ -124,8 +124,8 @@ func (t *Turn) try(ctx context.Context) (retry bool, err error) {
 		_ = t.Release(ctx)
 		return false, fmt.Errorf("%s has run it at %s: %w", last.Identity, last.Start.Format(time.RFC3339), t.Lock.Refusal())
 	default:
-		t.job.seen.Store(t.record.Fence)
-		if err = t.job.Write(ctx, t.Term, t.record); err == nil {
+		t.job.seen.Store(t.lastRun.Fence)
+		if err = t.job.Write(ctx, t.Term, t.lastRun); err == nil {
 			return false, nil
 		}
 	}
@@ -134,7 +134,7 @@ func (t *Turn) try(ctx context.Context) (retry bool, err error) {
 }
 
 // isCoveredBy reports whether the last run stands for this tick. Each stands for one.
-func (t *Turn) isCoveredBy(last Record) bool {
+func (t *Turn) isCoveredBy(last LastRun) bool {
 	return last.Tick.After(t.since) && t.job.seen.Swap(last.Fence) != last.Fence
 }
 
@@ -154,7 +154,7 @@ func (t *Turn) Finish(ctx context.Context, result error) (err error) {
 		// Nothing depends on this end, so it must not delay a shutdown.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), firstPatience)
 		defer cancel()
-		err = t.job.Write(ctx, t.Term, t.record.Finish(result, time.Now()))
+		err = t.job.Write(ctx, t.Term, t.lastRun.Finish(result, time.Now()))
 	}
 	if errors.Is(err, redlock.ErrLockLost) {
 		return t.Release(ctx)

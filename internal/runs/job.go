@@ -18,7 +18,7 @@ type Settings struct {
 	FenceFloor          func(ctx context.Context, job string) (uint64, error) // may be nil
 }
 
-// Job is the candidate and the record of one job. Each run has a term of its own.
+// Job is the candidate and the last run of one job. Each run has a term of its own.
 type Job struct {
 	settings  Settings
 	candidate *candidate.Candidate
@@ -42,12 +42,12 @@ func (j *Job) attempt(last uint64) candidate.Attempt {
 	return candidate.Attempt{LeaseDuration: j.settings.Expiry, RenewEvery: j.settings.Expiry / 3, Floor: last}
 }
 
-// Read returns the record.
-func (j *Job) Read(ctx context.Context) (Record, error) {
+// Read returns the last run.
+func (j *Job) Read(ctx context.Context) (LastRun, error) {
 	return Read(ctx, j.settings.Manager, j.candidate.Keys.LastRun)
 }
 
-// Write stores the record.
-func (j *Job) Write(ctx context.Context, t *candidate.Term, r Record) error {
+// Write stores the last run.
+func (j *Job) Write(ctx context.Context, t *candidate.Term, r LastRun) error {
 	return Write(ctx, t, j.candidate.Keys.LastRun, r)
 }

@@ -40,7 +40,7 @@ func check(t *testing.T, err error) {
 
 func TestAttemptsAreCountedForEachTick(t *testing.T) {
 	tick := time.Now()
-	first := Record{}.Begin(tick, "a", 1, tick)
+	first := LastRun{}.Begin(tick, "a", 1, tick)
 	again := first.Begin(tick, "b", 2, tick)
 	next := again.Begin(tick.Add(time.Hour), "a", 3, tick)
 	if first.Attempt != 1 || again.Attempt != 2 || next.Attempt != 1 || !next.Through.Equal(next.Tick) {
@@ -50,16 +50,16 @@ func TestAttemptsAreCountedForEachTick(t *testing.T) {
 
 func TestSummarySaysHowTheLastRunHasEnded(t *testing.T) {
 	tick := time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
-	running := Record{}.Begin(tick, "a", 7, tick)
+	running := LastRun{}.Begin(tick, "a", 7, tick)
 	missed := running.Finish(nil, tick)
 	missed.LastMissed = tick.Add(time.Hour)
 	for _, c := range []struct {
-		record Record
-		held   uint64
-		want   string
-		bad    bool
+		lastRun LastRun
+		held    uint64
+		want    string
+		bad     bool
 	}{
-		{Record{Through: tick}, 0, "waits for its first tick", false},
+		{LastRun{Through: tick}, 0, "waits for its first tick", false},
 		{running, 7, "running", false},
 		{running, 8, "interrupted: its process died, stopped or lost the lease", true},
 		{running.Finish(nil, tick), 0, "succeeded", false},
@@ -67,29 +67,29 @@ func TestSummarySaysHowTheLastRunHasEnded(t *testing.T) {
 		{running.Finish(errors.New("no disk"), tick), 0, "failed: no disk", true},
 		{missed, 0, "missed the tick of 2026-01-02 04:00:00 +00:00", true},
 	} {
-		if got, bad := c.record.result(c.held); got != c.want || bad != c.bad {
-			t.Errorf("%+v is %q, bad %v; want %q, %v", c.record, got, bad, c.want, c.bad)
+		if got, bad := c.lastRun.result(c.held); got != c.want || bad != c.bad {
+			t.Errorf("%+v is %q, bad %v; want %q, %v", c.lastRun, got, bad, c.want, c.bad)
 		}
 	}
 }
 
 func TestLongErrorIsCutBetweenTwoCharacters(t *testing.T) {
-	text := Record{}.Finish(errors.New(strings.Repeat("€", maxError)), time.Now()).Error
+	text := LastRun{}.Finish(errors.New(strings.Repeat("€", maxError)), time.Now()).Error
 	if len(text) != maxError/3*3 || !utf8.ValidString(text) {
 		t.Errorf("%d bytes are kept: %q", len(text), text)
 	}
 }
 
-func TestRecordAgesByTheClockOfRedis(t *testing.T) {
+func TestLastRunAgesByTheClockOfRedis(t *testing.T) {
 	inBubble(t, func(t *testing.T, _ *miniredis.Miniredis, s Settings) {
 		job := s.NewJob("job", logr.Discard())
 		term, err := job.Acquire(t.Context(), 41)
 		check(t, err)
-		r := Record{}.Begin(time.Now(), "a", term.Epoch, time.Now())
+		r := LastRun{}.Begin(time.Now(), "a", term.Epoch, time.Now())
 		r.CountedAgo = time.Second
 		check(t, job.Write(t.Context(), term, r))
 		check(t, term.Release(t.Context()))
-		if err := job.Write(t.Context(), term, Record{}); !errors.Is(err, redlock.ErrNotHeld) {
+		if err := job.Write(t.Context(), term, LastRun{}); !errors.Is(err, redlock.ErrNotHeld) {
 			t.Errorf("after the term Write returns %v", err)
 		}
 		time.Sleep(time.Hour)
@@ -99,7 +99,7 @@ func TestRecordAgesByTheClockOfRedis(t *testing.T) {
 	})
 }
 
-func TestRecordOfFormat1IsAnIdentity(t *testing.T) {
+func TestLastRunOfFormat1IsAnIdentity(t *testing.T) {
 	inBubble(t, func(t *testing.T, server *miniredis.Miniredis, s Settings) {
 		check(t, server.Set(lastRunKey, "web-1"))
 		server.SetTTL(lastRunKey, Keep-time.Hour)
@@ -129,7 +129,7 @@ func TestGateLetsOneProcessRunEachTick(t *testing.T) {
 				t.Fatalf("tick %d: the late process gets %v", tick, err)
 			}
 			if r, _ := Read(t.Context(), s.Manager, lastRunKey); r.Fence != turn.Epoch || r.Outcome != Succeeded {
-				t.Errorf("tick %d: the record is %+v", tick, r)
+				t.Errorf("tick %d: the last run is %+v", tick, r)
 			}
 		}
 	})

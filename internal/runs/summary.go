@@ -8,20 +8,20 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Summary is a Record as the command shows it.
+// Summary is a LastRun as the command shows it.
 type Summary struct {
-	Record
+	LastRun
 	Result string `json:"result"`
 	Bad    bool   `json:"bad,omitempty"`
 }
 
-// Summarize returns the record at key, or nil if there is none, or if the Redis user may not read it.
+// Summarize returns the last run at key, or nil if there is none, or if the Redis user may not read it.
 func Summarize(ctx context.Context, m *redlock.Manager, key string, held uint64) (*Summary, error) {
 	r, err := Read(ctx, m, key)
 	if candidate.IsForbidden(err) {
 		return nil, nil
 	}
-	if err != nil || r == (Record{}) {
+	if err != nil || r == (LastRun{}) {
 		return nil, err
 	}
 	text, bad := r.result(held)
@@ -29,7 +29,7 @@ func Summarize(ctx context.Context, m *redlock.Manager, key string, held uint64)
 }
 
 // result describes the last run to people. held is the fencing token of the job's lease, or 0.
-func (r Record) result(held uint64) (text string, bad bool) {
+func (r LastRun) result(held uint64) (text string, bad bool) {
 	switch {
 	case r.Outcome == Running && r.Fence != held:
 		return "interrupted: its process died, stopped or lost the lease", true

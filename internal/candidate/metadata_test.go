@@ -7,20 +7,20 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// released is a record as every release has stored it.
+// released is the metadata as every release has stored it.
 const released = `{"holderIdentity":"pod-1","leaseDurationSeconds":15,"acquireTime":"2026-01-02T03:04:05Z","leaderTransitions":3,` +
 	`"strategy":"OldestEmulationVersion","preferredHolder":"pod-2","advertised":"10.0.0.1:80"}`
 
-func TestRecordIsStoredAsItWasReleased(t *testing.T) {
-	r := Record{
+func TestMetadataIsStoredAsItWasReleased(t *testing.T) {
+	m := Metadata{
 		HolderIdentity: "pod-1", LeaseDurationSeconds: 15, AcquireTime: time.Date(2026, 1, 2, 4, 4, 5, 0, time.FixedZone("CET", 3600)),
 		LeaderTransitions: 3, Strategy: "OldestEmulationVersion", PreferredHolder: "pod-2", Advertised: "10.0.0.1:80",
 	}
-	if got := r.encode(); got != released {
+	if got := m.encode(); got != released {
 		t.Errorf("it is stored as %s", got)
 	}
-	r.AcquireTime = r.AcquireTime.Local()
-	if h, _ := decode(redlock.Holder{Metadata: released, TTL: time.Second}, true, nil); h != (Holder{Record: r, TTL: time.Second}) {
+	m.AcquireTime = m.AcquireTime.Local()
+	if h, _ := decode(redlock.Holder{Metadata: released, TTL: time.Second}, true, nil); h != (Holder{Metadata: m, TTL: time.Second}) {
 		t.Errorf("it is read as %+v", h)
 	}
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Record is the metadata of a lease: client-go's LeaderElectionRecord with Advertised, and without RenewTime, which follows from
+// Metadata is what a leader stores in its lease: client-go's LeaderElectionRecord with Advertised, and without RenewTime, which follows from
 // the TTL. All drivers store it, so their candidates compete for the same lease.
-type Record struct {
+type Metadata struct {
 	HolderIdentity       string    `json:"holderIdentity"`
 	LeaseDurationSeconds int       `json:"leaseDurationSeconds"`
 	AcquireTime          time.Time `json:"acquireTime"` // in whole seconds
@@ -23,13 +23,13 @@ type Record struct {
 }
 
 // LeaseDuration returns the TTL of the lease after a renewal, rounded up to seconds. It is 0 for an UnknownHolder.
-func (r Record) LeaseDuration() time.Duration {
-	return time.Duration(r.LeaseDurationSeconds) * time.Second
+func (m Metadata) LeaseDuration() time.Duration {
+	return time.Duration(m.LeaseDurationSeconds) * time.Second
 }
 
-func (r Record) encode() string {
-	r.AcquireTime = r.AcquireTime.UTC()
-	text, err := json.Marshal(r)
+func (m Metadata) encode() string {
+	m.AcquireTime = m.AcquireTime.UTC()
+	text, err := json.Marshal(m)
 	if err != nil {
 		panic(err) // strings, numbers and times can always be encoded
 	}
@@ -38,17 +38,17 @@ func (r Record) encode() string {
 
 // Holder is a term as one read shows it. The zero Holder means that the lease is free.
 type Holder struct {
-	Record
+	Metadata
 	Epoch uint64
 	TTL   time.Duration // that remains
 }
 
-// UnknownHolder is the identity of a holder without a record, such as a plain redlock.Lock with the same key.
+// UnknownHolder is the identity of a holder without Metadata, such as a plain redlock.Lock with the same key.
 const UnknownHolder = "unknown"
 
-func newHolder(r Record, epoch uint64, ttl time.Duration) Holder {
-	r.LeaderTransitions = transitions(epoch, r.LeaderTransitions)
-	return Holder{Record: r, Epoch: epoch, TTL: ttl}
+func newHolder(m Metadata, epoch uint64, ttl time.Duration) Holder {
+	m.LeaderTransitions = transitions(epoch, m.LeaderTransitions)
+	return Holder{Metadata: m, Epoch: epoch, TTL: ttl}
 }
 
 // decode takes the results of redlock.Manager.Holder.
@@ -56,14 +56,14 @@ func decode(h redlock.Holder, held bool, err error) (Holder, error) {
 	if !held {
 		return Holder{}, err
 	}
-	var r Record
-	if json.Unmarshal([]byte(h.Metadata), &r) != nil || r.HolderIdentity == "" {
-		r = Record{HolderIdentity: UnknownHolder}
+	var m Metadata
+	if json.Unmarshal([]byte(h.Metadata), &m) != nil || m.HolderIdentity == "" {
+		m = Metadata{HolderIdentity: UnknownHolder}
 	}
-	if !r.AcquireTime.IsZero() {
-		r.AcquireTime = r.AcquireTime.Local()
+	if !m.AcquireTime.IsZero() {
+		m.AcquireTime = m.AcquireTime.Local()
 	}
-	return newHolder(r, h.FencingToken, h.TTL), nil
+	return newHolder(m, h.FencingToken, h.TTL), nil
 }
 
 // Held reports whether somebody has the lease.
@@ -86,7 +86,7 @@ func transitions(epoch uint64, counted int) int {
 
 const (
 	maxAdvertised = 4 << 10 // bytes
-	maxNumbers    = 256     // the room in a record for durations, times and counts
+	maxNumbers    = 256     // the room in the metadata for durations, times and counts
 )
 
 // CheckAdvertised returns an error that begins with field if value cannot be advertised.
@@ -103,8 +103,8 @@ func CheckAdvertised(field, value string) error {
 
 func checkIdentity(identity, advertised string) error {
 	switch {
-	case len(Record{HolderIdentity: identity, Advertised: advertised}.encode()) > redlock.MaxMetadata-maxNumbers:
-		return fmt.Errorf("Identity is %d bytes long: with it the record would exceed %d bytes", len(identity), redlock.MaxMetadata)
+	case len(Metadata{HolderIdentity: identity, Advertised: advertised}.encode()) > redlock.MaxMetadata-maxNumbers:
+		return fmt.Errorf("Identity is %d bytes long: with it the metadata would exceed %d bytes", len(identity), redlock.MaxMetadata)
 	case !utf8.ValidString(identity):
 		return fmt.Errorf("Identity is %d bytes long: it must be valid UTF-8", len(identity))
 	default:

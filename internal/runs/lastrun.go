@@ -1,4 +1,4 @@
-// Package runs keeps the record of a job's last run in Redis, for package cronjob, the modules for schedulers, and the command.
+// Package runs keeps the last run of a job in Redis, for package cronjob, the modules for schedulers, and the command.
 package runs
 
 import (
@@ -36,8 +36,8 @@ type Run struct {
 	ExitCode *int      `json:"exitCode,omitempty"` // of a command
 }
 
-// Record is what Redis knows of a job.
-type Record struct {
+// LastRun is what Redis knows of a job.
+type LastRun struct {
 	Run
 	Through     time.Time `json:"through,omitzero"` // ticks up to this time have begun, were missed, or are older than the job
 	LastSuccess time.Time `json:"lastSuccess,omitzero"`
@@ -49,14 +49,14 @@ type Record struct {
 }
 
 const (
-	// Keep is the TTL of a record at the start of a run that counts.
+	// Keep is the TTL of the key at the start of a run that counts.
 	Keep = 30 * 24 * time.Hour
 
 	maxError = 500 // bytes
 )
 
 // Begin returns r with a new run.
-func (r Record) Begin(tick time.Time, identity string, epoch uint64, now time.Time) Record {
+func (r LastRun) Begin(tick time.Time, identity string, epoch uint64, now time.Time) LastRun {
 	attempt := 1
 	if tick.Equal(r.Tick) {
 		attempt += r.Attempt
@@ -70,7 +70,7 @@ func (r Record) Begin(tick time.Time, identity string, epoch uint64, now time.Ti
 var ErrUnknown = errors.New("the result is unknown")
 
 // Finish returns r with the result of its run.
-func (r Record) Finish(result error, now time.Time) Record {
+func (r LastRun) Finish(result error, now time.Time) LastRun {
 	switch r.End = now; result {
 	case nil:
 		r.Outcome, r.LastSuccess = Succeeded, now
@@ -83,14 +83,14 @@ func (r Record) Finish(result error, now time.Time) Record {
 	return r
 }
 
-// Read returns the record at key, or the zero Record.
-func Read(ctx context.Context, m *redlock.Manager, key string) (r Record, err error) {
+// Read returns the last run at key, or the zero LastRun.
+func Read(ctx context.Context, m *redlock.Manager, key string) (r LastRun, err error) {
 	value, ttl, err := m.Load(ctx, key)
 	if err != nil || value == "" {
 		return r, err
 	}
 	if !strings.HasPrefix(value, "{") || json.Unmarshal([]byte(value), &r) != nil { // format 1 has only the identity
-		r = Record{Run: Run{Identity: value, Outcome: Ended, Start: time.Now().Add(ttl - Keep).Round(time.Second)}}
+		r = LastRun{Run: Run{Identity: value, Outcome: Ended, Start: time.Now().Add(ttl - Keep).Round(time.Second)}}
 	}
 	if ttl > 0 {
 		r.CountedAgo = max(Keep-ttl, 1)
@@ -99,7 +99,7 @@ func Read(ctx context.Context, m *redlock.Manager, key string) (r Record, err er
 }
 
 // Write stores r at key in a term. It tries for as long as the lease is held, and ctx lasts.
-func Write(ctx context.Context, t *candidate.Term, key string, r Record) error {
+func Write(ctx context.Context, t *candidate.Term, key string, r LastRun) error {
 	value, err := json.Marshal(r)
 	if err != nil {
 		return err
