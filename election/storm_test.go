@@ -85,8 +85,8 @@ func testRedlock(t *testing.T, epochs bool) {
 		if started := h.of("b", "started"); len(started) != 1 || started[0].at-begin > 50*time.Millisecond {
 			t.Fatalf("b did not take over at once, a was stopped at %v: %v", begin, h)
 		}
-		if l, _ := readRecord(t, b.m); l.Identity != "b" || l.Transitions != 1 || l.Epoch != epoch(2) {
-			t.Errorf("the record says %+v", l)
+		if l, err := b.ReadLeader(t.Context()); err != nil || l.Identity != "b" || l.Transitions != 1 || l.Epoch != epoch(2) {
+			t.Errorf("the lease says %+v, %v", l, err)
 		}
 		linksOfB[1].Cut() // the majority
 		time.Sleep(10*time.Second + time.Millisecond)
