@@ -54,7 +54,7 @@ test-versions: redis-server ## the library with the newest go-redis, client-go a
 	@GO="$(GO)" hack/test-versions.sh $(TESTFLAGS)
 
 .PHONY: test-compat
-test-compat: redis-server ## the API and the command against the released commit
+test-compat: redis-server ## the API and the command against the released commits
 	@GO="$(GO)" hack/test-compat.sh $(TESTFLAGS)
 
 .PHONY: test-all

@@ -18,7 +18,7 @@ forbid() {
 forbid "./redlock ./connect ./internal/candidate ./internal/runs" 'k8s\.io|prometheus' "must not need Kubernetes or Prometheus"
 forbid ./cronjob 'k8s\.io' "must not need Kubernetes"
 forbid "./redlock/internal/... ./internal/wire" "^$module/redlock$" "must not know Manager or Lock"
-forbid ./redlock/internal/quorum 'redis|^net$' "must do no I/O"
+forbid "$(echo ./redlock/internal/{quorum,witness,history,members})" 'redis|^net$' "must do no I/O"
 forbid ./election "^$module/resourcelock" "must not depend on the other way to elect"
 forbid ./shards "^$module/resourcelock" "must not depend on the other way to elect"
 forbid ./election 'sigs\.k8s\.io/controller-runtime' "must not need controller-runtime"

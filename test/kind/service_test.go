@@ -145,7 +145,9 @@ func (s *service) next(ctx context.Context) error {
 // follow records which Pods the Service selects, until unfollow.
 func (s *service) follow() error {
 	kube, namespace := s.cluster()
-	w, err := kube.DiscoveryV1().EndpointSlices(namespace).Watch(context.Background(), metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=leader"})
+	// From the API server's cache: with an old etcd, a watch of the latest state times out.
+	options := metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=leader", ResourceVersion: "0"}
+	w, err := kube.DiscoveryV1().EndpointSlices(namespace).Watch(context.Background(), options)
 	if err != nil {
 		return err
 	}
