@@ -42,7 +42,7 @@ func TestWaitingFollowerSendsOneCommandPerTTL(t *testing.T) {
 		}
 		renewals++
 	}
-	const perRenewal = 4 // EVALSHA, GET, and PEXPIRE of the lease and of its timer
+	const perRenewal = 5 // EVALSHA, and GET and PEXPIRE of the lease and of its timer
 	n := calls(t, s) - before - 1 - perRenewal*renewals
 	// If the lease was renewed in the moment of its PTTL, the follower reads the record: a script of seven commands.
 	if most := 9 * (int(spell/(ttl-2*renewal)) + 1); n < 1 || n > most { // polling takes 48 or more
