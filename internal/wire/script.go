@@ -17,10 +17,10 @@ type Reply = any
 // The digests are constants because a program in strict FIPS mode (GODEBUG=fips140=only) must not compute SHA-1. A test
 // compares them with the texts.
 var (
-	Acquire   = load("6b8a55ff0afad0a1a98a845cd1777b9657de13b6", "lib/lease", "lib/counter", "lib/grant", "acquire")
-	Propose   = load("5af5c8d6e2e5da27fc582a92d9fdb84613459b9f", "lib/lease", "lib/counter", "lib/grant", "propose")
+	Acquire   = load("ae5f8d3e6cffe91f7b1d17f8da01b2cc8c3fa56d", "lib/lease", "lib/counter", "lib/grant", "acquire")
+	Propose   = load("a377a3d1d9ceeb6ad427256dd95fb6da4c25c361", "lib/lease", "lib/counter", "lib/grant", "propose")
 	Agree     = load("6852050cd361aeb5460dee7704a228b7373dbc28", "lib/lease", "lib/counter", "agree")
-	Renew     = load("1903fc3dedd89a74ee2ab9041327b6e04580d61c", "lib/lease", "lib/timer", "renew")
+	Renew     = load("5de95c23233fbd4611b825a6b0e4eeca2515d7fb", "lib/lease", "lib/timer", "renew")
 	Release   = load("615d9c29b31977611bdfa962779eebdccefff432", "lib/lease", "release")
 	Metadata  = load("cee751ae410f35fca464ed666af7f7f38931a93b", "lib/lease", "metadata")
 	Request   = load("e5cfc697520e4d5867f44c1e4094060c56d3eab7", "lib/lease", "request")
@@ -30,15 +30,15 @@ var (
 	Supersede = load("78e3306a88a4ca30a035a3d48597d1829e6a1984", "lib/lease", "lib/counter", "supersede")
 	Probe     = load("66fea77b90c752b4eba755ff6b0e66659b29a823", "lib/counter", "probe")
 	Store     = load("1003407d232472fc495c6d3d07ee06d4015fb46d", "lib/lease", "store")
-	History   = load("9773838206ce65a047d9267ed25210bf4f20e715", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/history", "history")
+	History   = load("1b2002bc5478a379a6e88fd3d3fc3ae42d039da4", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/history", "history")
 	Uptime    = load("099cdf9db0352183fad52572e4628c34eed44970", "uptime")
 
 	RaiseCounter  = load("b7317554b04395bb06b4f22530fc66b3cc3419b6", "lib/counter", "raise_counter")
 	MissingRights = load("7e69c9b34cdfc4e99e85cba8950417e6e5a7494f", "missing_rights")
 
-	delayedAcquire = load("9082a239a134c8ddcfd127b2f9aea9c0abd5af46", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/history", "delayed_acquire")
-	delayedRelease = load("6536144466ddc74b90c82841e0c9515a3fe0078f", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/history", "delayed_release")
-	delayedRead    = load("74aeeeff29aa01e8db8c5cae35602896486ce767", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "delayed_read")
+	delayedAcquire = load("74927d6eb7dcf56f14d17002816ac84cd77385fb", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/history", "delayed_acquire")
+	delayedRelease = load("a930ccf2cf22c097f266ffa069e80a6aac0a4c51", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/history", "delayed_release")
+	delayedRead    = load("385e875850dd0cc236233f6027df2ff183c066af", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "delayed_read")
 )
 
 // Delayed has the variants of scripts for a lease with a lock delay. They take the same arguments and then Evidence, and return a

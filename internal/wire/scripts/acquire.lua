@@ -2,4 +2,5 @@
 --   KEYS[1] the lease   KEYS[2] the counter, absent without fencing
 local token, ttl, metadata, floor = unpack(ARGV)
 
-return grant(token, ttl, metadata, floor)
+local held, err = read_lease()
+return err or grant(held, token, ttl, metadata, floor)

@@ -8,18 +8,16 @@ local node, err = check_node(caller)
 if err then return err end
 local left, timer = wait_for_timer(node)
 if left > 0 then return report(node, left, left, timer) end
-local held, err = read_lease()
-if err then return err end
-local reserved = not held and wait_for_successor(node, entry.identity or '')
+local reserved = not node.held and wait_for_successor(node, entry.identity or '')
 if reserved then return report(node, reserved) end
 
 local result
 if proposal == '' then
-  result = grant(token, ttl, metadata, floor)
+  result = grant(node.held, token, ttl, metadata, floor)
 else
-  result = propose(token, ttl, metadata, floor, proposal)
+  result = propose(node.held, token, ttl, metadata, floor, proposal)
 end
-if held or type(result) ~= 'string' then return report(node, result) end
+if node.held or type(result) ~= 'string' then return report(node, result) end
 
 -- A term begins.
 local counter = has_counter() and redis.call('GET', KEYS[2]) or '0'

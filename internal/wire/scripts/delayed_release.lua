@@ -6,6 +6,7 @@ local caller = evidence(unpack(ARGV, 3))
 local node, err = check_node(caller)
 if err then return err end
 local result = release(token, channel)
+if result == 1 then node.held = false end
 if stop_timer(node, token) and result == 0 then publish(channel, '') end
 if has_history() then end_entry(parse_entry(caller.entry)) end
 return report(node, result, wait_for_timer(node))

@@ -3,4 +3,5 @@
 --   KEYS[1] the lease   KEYS[2] the counter
 local token, ttl, metadata, floor, proposal = unpack(ARGV)
 
-return propose(token, ttl, metadata, floor, proposal)
+local held, err = read_lease()
+return err or propose(held, token, ttl, metadata, floor, proposal)

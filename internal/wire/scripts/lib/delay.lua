@@ -14,9 +14,8 @@ end
 
 -- Rule: a node without a lease grants none while its timer runs. Returns for how many ms, and the value of the timer.
 local function wait_for_timer(node)
-  local held, err = read_lease()
-  if is_delay(held) then return redis.call('PTTL', KEYS[1]), held end -- see begin_delay_in_lease
-  if held or err or not node.timer then return 0, '' end
+  if is_delay(node.held) then return redis.call('PTTL', KEYS[1]), node.held end -- see begin_delay_in_lease
+  if node.held or not node.timer then return 0, '' end
   return timer_left(), node.timer
 end
 
@@ -54,8 +53,10 @@ end
 
 -- Without a timer, the delay takes the place of the lease, and the counter shows that the loss was noticed.
 local function begin_delay_in_lease(node, caller, value)
-  local held = redis.call('GET', KEYS[1])
-  if not held or is_delay(held) then redis.call('SET', KEYS[1], value, 'PX', caller.ttl) end
+  if not node.held or is_delay(node.held) then
+    node.held = value
+    redis.call('SET', KEYS[1], value, 'PX', caller.ttl)
+  end
   redis.call('SET', KEYS[2], node.counter)
 end
 

@@ -1,5 +1,5 @@
 -- The two ways to grant a lease. Both return a string if they grant it, the TTL as a number if another token has it, or an error.
--- If this token has the lease already, they return the same as before. They need lease.lua and counter.lua.
+-- held is the value of the lease. If this token has it already, they return the same as before. They need lease.lua and counter.lua.
 
 -- Reports whether it has created the lease. It can exist by now on a server that does not isolate scripts.
 local function create_lease(token, ttl, fence, metadata)
@@ -7,9 +7,7 @@ local function create_lease(token, ttl, fence, metadata)
 end
 
 -- Grants the lease with the next fencing token above floor. Returns that token; '0' without fencing.
-local function grant(token, ttl, metadata, floor)
-  local held, err = read_lease()
-  if err then return err end
+local function grant(held, token, ttl, metadata, floor)
   if has_token(held, token) then
     redis.call('SET', KEYS[1], held, 'KEEPTTL') -- WAIT proves nothing without a write
     return fence_of(held)
@@ -30,9 +28,7 @@ end
 
 -- Grants the lease, and stores proposal, which is floor + 1, as its fencing token unless the counter is higher than floor. Returns
 -- the number that the fencing token must exceed: floor if the proposal is stored, a higher one if not.
-local function propose(token, ttl, metadata, floor, proposal)
-  local held, err = read_lease()
-  if err then return err end
+local function propose(held, token, ttl, metadata, floor, proposal)
   if held and not has_token(held, token) then return redis.call('PTTL', KEYS[1]) end
   if held then redis.call('SET', KEYS[1], held, 'KEEPTTL') end -- WAIT proves nothing without a write
   if held and fence_of(held) == proposal then return floor end

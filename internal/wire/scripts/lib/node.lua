@@ -1,4 +1,4 @@
--- What one node has of a lease with a lock delay. It needs counter.lua and timer.lua.
+-- What one node has of a lease with a lock delay. It needs lease.lua, counter.lua and timer.lua.
 --   KEYS[1] the lease   KEYS[2] the counter   KEYS[3] the record   KEYS[4] the timer   KEYS[5] the history, if it is kept
 -- The record describes the last term: 'open' or 'closed', ':counter:ttl:replication ID', and ':for:successor' after a request. It
 -- has no TTL, so volatile-* does not evict it.
@@ -25,29 +25,34 @@ local function write_record(node, state)
   redis.call('SET', KEYS[3], state .. ':' .. node.counter .. ':' .. record.ttl .. ':' .. (record.replid or ''))
 end
 
+-- Returns the replication ID in the reply to INFO. A pattern alone would be slow, because it is tried at every character.
+local function replid_in(info)
+  local _, last = string.find(info, 'master_replid:', 1, true)
+  return last and string.match(info, '^%x+', last + 1)
+end
+
 -- Returns the node as a table; or nil and an error.
---   counter       '0' without fencing
+--   held          the value of the lease, or false          counter       '0' without fencing
 --   record        see read_record
 --   timer         the value of a term's or a delay's timer   reserved      the successor of a reservation
 --   info, replid  the reply to INFO, and its replication ID  info_refusal  the error of INFO
 local function read_node()
-  local node, err = {counter = '0', record = {}}, nil
-  if has_counter() then node.counter, err = read_counter() end
+  local held, err = read_lease()
+  local counter = '0'
+  if not err and has_counter() then counter, err = read_counter() end
   if err then return nil, err end
-  if not has_record_key() then return node end
+  if not has_record_key() then return {held = held, counter = counter, record = {}} end
 
-  node.record, err = read_record()
+  local record, err = read_record()
   if err then return nil, err end
   local timer = redis.call('GET', KEYS[4])
-  node.reserved = reserved_for(timer)
-  node.timer = not node.reserved and timer
-  local info = redis.pcall('INFO', 'replication')
-  if type(info) == 'string' then
-    node.info, node.replid = info, string.match(info, 'master_replid:(%x+)')
-  else
-    node.info_refusal = info and info.err
-  end
-  return node
+  local reserved = reserved_for(timer)
+  local info, refusal = redis.pcall('INFO', 'replication'), nil
+  if type(info) ~= 'string' then info, refusal = nil, info and info.err end
+  return {
+    held = held, counter = counter, record = record, timer = not reserved and timer, reserved = reserved,
+    info = info, replid = info and replid_in(info), info_refusal = refusal,
+  }
 end
 
 -- Returns for how many ms the timer of a term or of a delay still runs; 0 or less if it has run out.

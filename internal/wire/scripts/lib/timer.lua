@@ -1,4 +1,4 @@
--- The timer of a lock delay has one of three values:
+-- The timer of a lock delay, which needs lease.lua. It has one of three values:
 --   'token'             a term; it runs until only KEEP is left of its TTL
 --   'nonce::delay why'  a delay; it runs in the same way
 --   'for:successor'     a reservation; it ends with its TTL
@@ -7,7 +7,7 @@
 local KEEP = 2592000000
 
 local function is_delay(value)
-  return value and string.find(value, '^%x+::delay %a+$')
+  return value and string.find(value, '^::delay %a+$', TOKEN_LENGTH + 1)
 end
 
 -- Returns the successor if the timer is a reservation.
