@@ -1,6 +1,7 @@
 package redlock_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -65,9 +66,12 @@ func TestRepeatedAgreementIsTheSame(t *testing.T) {
 		nodes[i] = struct{ redlock.Node }{nodes[i]}
 	}
 	counter := redistest.Key(t)
-	l := manager(t, nodes, redlock.Config{Attempts: 1, OperationTimeout: 5 * time.Second}).NewLock(redistest.Key(t), redlock.WithQuorumFencing(counter))
+	m, last := manager(t, nodes, redlock.Config{Attempts: 1, OperationTimeout: 5 * time.Second}), uint64(0)
 	for i := range 6 {
-		inScript, want := "return propose(", l.FencingToken()+1 // of the first round
+		// A new key: the slowest node may get its repetition after the release, and would refuse the next lease until it is settled.
+		l := m.NewLock(redistest.Key(t), redlock.WithQuorumFencing(counter),
+			redlock.WithFenceFloor(func(context.Context) (uint64, error) { return last, nil }))
+		inScript, want := "local function propose(", last+1 // of the first round
 		if i%2 == 1 {
 			inScript, want = "This is the second round", want+10 // of the second round, because the nodes know a higher token
 			for _, srv := range s.servers {
@@ -78,8 +82,8 @@ func TestRepeatedAgreementIsTheSame(t *testing.T) {
 			p.CutOnReply(inScript)
 		}
 		must(t, l.TryLock(t.Context()))
-		if l.FencingToken() != want {
-			t.Errorf("token %d, want %d", l.FencingToken(), want)
+		if last = l.FencingToken(); last != want {
+			t.Errorf("token %d, want %d", last, want)
 		}
 		s.wantCuts(t)
 		mustRelease(t, l)

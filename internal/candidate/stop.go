@@ -12,7 +12,9 @@ import (
 func (t *Term) Stop(cause error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.steppedDown = t.steppedDown || errors.Is(cause, ErrSteppedDown)
+	if errors.Is(cause, ErrSteppedDown) && !errors.Is(cause, ErrStopping) { // ErrStopping may wrap the cause of an outer election
+		t.steppedDown = true
+	}
 	t.cancelWork(cause)
 	if t.toldAt.IsZero() && t.endedAt.IsZero() {
 		t.toldAt = time.Now()

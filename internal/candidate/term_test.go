@@ -91,6 +91,20 @@ func TestEveryEndOfATermHasItsCauseAndItsReasonInTheHistory(t *testing.T) {
 	}
 }
 
+// Otherwise it would release its lease without ReleaseOnCancel.
+func TestLeaderDoesNotStepDownWithTheElectionInWhoseWorkItRuns(t *testing.T) {
+	inBubble(t, func(t *testing.T, _ *miniredis.Miniredis, cfg Config) {
+		outer, cancel := context.WithCancelCause(t.Context())
+		term := must(must(New(cfg)).Acquire(outer, usual))
+		term.Begin(outer)
+		cancel(ErrSteppedDown)
+		term.Stop(term.AwaitStopCause(outer))
+		if term.End(); term.SteppedDown() || !errors.Is(term.Cause(), ErrStopping) {
+			t.Errorf("it has stepped down: %v; the cause is %v", term.SteppedDown(), term.Cause())
+		}
+	})
+}
+
 func TestAttemptIsContendedDuringATermAndDuringALockDelay(t *testing.T) {
 	inBubble(t, func(t *testing.T, server *miniredis.Miniredis, cfg Config) {
 		a, b := must(New(cfg)), must(New(cfg))
