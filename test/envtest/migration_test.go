@@ -30,7 +30,9 @@ func TestMigration(t *testing.T) {
 			w.awaitLeader(replicas)
 			w.checkHolders(next, replicas)
 			replicas = w.crashLeader(replicas, next)
-			w.awaitLeader(replicas)
+			stop()
+			w.work(1, w.awaitLeader(replicas)) // on a busy machine the other terms may be too short for any work
+			stop = w.keepWorking()
 		}
 		stop()
 		w.checkAllReconciled()
