@@ -137,7 +137,8 @@ func TestMetricsCountWhatHappensToLeases(t *testing.T) {
 		server.FlushAll()
 		_ = l.Extend(ctx, time.Minute) // gone
 		must(t, l.TryLock(ctx))
-		<-l.Lost() // expired
+		<-l.Lost()      // expired
+		synctest.Wait() // its key is released in the background
 		must(t, l.TryLock(ctx))
 		link.Silence()
 		_ = l.Extend(ctx, time.Minute) // unreachable
