@@ -145,12 +145,16 @@ func (c *Command) wait() {
 	}
 }
 
-// send sends an order. It kills a watchdog that does not accept it.
+// send sends an order. It kills a watchdog that does not accept it. It tries twice: if this process is paused just before the write,
+// as under a CPU limit, the deadline passes through no fault of the watchdog.
 func (c *Command) send(o order) {
-	_ = c.conn.SetWriteDeadline(time.Now().Add(tick))
-	if json.NewEncoder(c.conn).Encode(o) != nil {
-		_ = c.cmd.Process.Kill()
+	for range 2 {
+		_ = c.conn.SetWriteDeadline(time.Now().Add(tick))
+		if json.NewEncoder(c.conn).Encode(o) == nil {
+			return
+		}
 	}
+	_ = c.cmd.Process.Kill()
 }
 
 // Extend tells the watchdog that the lease was renewed.
