@@ -15,8 +15,8 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// The causes with which the context of a term is cancelled: compare context.Cause with errors.Is. The contexts of resourcelock,
-// redlockctrl and jobs have the same ones.
+// The causes with which the context of a term is cancelled: compare context.Cause with errors.Is. After a loss, the contexts of
+// resourcelock, redlockctrl and jobs have ErrLost too.
 var (
 	// ErrLost says that the lease was lost: another candidate may lead at any moment, or leads already.
 	// It is also redlock.ErrLockLost.

@@ -11,7 +11,7 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// The causes with which the context of work ends, under every driver. Package election exports and explains them.
+// The causes with which the context of work ends. Package election exports and explains them.
 var (
 	ErrLost        = fmt.Errorf("leadership lost: %w", redlock.ErrLockLost)
 	ErrSteppedDown = errors.New("leader is stepping down")
