@@ -76,6 +76,9 @@ type Job struct {
 	// Since is when the job came to exist, such as the creation time of its resource. What a former job with this name has run or
 	// missed before then does not count. Give all replicas the same. Optional.
 	Since time.Time
+
+	// Suspend skips the ticks, which do not count as missed. A run that has begun ends normally. Give all replicas the same.
+	Suspend bool
 }
 
 // Config configures a Scheduler. Only Manager is required.
@@ -85,7 +88,7 @@ type Config struct {
 	// Namespace keeps the jobs of different programs apart.
 	Namespace string
 
-	// Identity is the name of this replica in the last run. Default: the host's, with some random letters.
+	// Identity is the name of this replica in the runs of a job. Default: the host's, with some random letters.
 	Identity string
 
 	// LeaseDuration is the time after which the run of a process that has died is taken over. An outage of Redis may end a run if
@@ -97,6 +100,11 @@ type Config struct {
 
 	// FenceFloor returns a number that the next fencing token of a job must exceed. See redlock.WithFenceFloor.
 	FenceFloor func(ctx context.Context, job string) (uint64, error)
+
+	// OnChange is called with the name of a job whose Status may have changed, on whichever replica: when a run begins or ends, and
+	// when the job is suspended, resumed, triggered or rescheduled. Use it to wake a reconciler. Calls come one after the other while
+	// Run runs, and delay no job. Each must return when ctx ends.
+	OnChange func(ctx context.Context, job string)
 
 	// Logger gets failed runs and missed ticks as errors, and each run at level 1. Default: the logger of package slog.
 	Logger logr.Logger

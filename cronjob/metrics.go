@@ -13,6 +13,7 @@ type counts struct {
 	lateness       atomic.Int64 // a time.Duration
 	missed, failed atomic.Int64
 	blocked        atomic.Bool
+	suspended      atomic.Bool
 	nextTick       atomic.Pointer[time.Time] // zero if there is none
 	stoppingSince  atomic.Pointer[time.Time] // nil unless a run has outlived its context
 }
@@ -42,15 +43,20 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	send := func(name, help string, kind prometheus.ValueType, value float64) {
 		ch <- prometheus.MustNewConstMetric(prometheus.NewDesc("redlock_cron_"+name, help+" 'name' is the job.", nil, labels), kind, value)
 	}
-	n, blocked := &w.counts, 0.0
-	if n.blocked.Load() {
-		blocked = 1
-	}
+	n := &w.counts
 	send("last_success_timestamp_seconds", "End of the last run that succeeded on any replica, or 0.", prometheus.GaugeValue, float64(n.lastSuccess.Load()))
 	send("lateness_seconds", "Time from the tick of the last run to its start.", prometheus.GaugeValue, time.Duration(n.lateness.Load()).Seconds())
 	send("missed_total", "Ticks that this replica has recorded as missed.", prometheus.CounterValue, float64(n.missed.Load()))
 	send("failed_total", "Runs that this replica has recorded as failed.", prometheus.CounterValue, float64(n.failed.Load()))
-	send("blocked", "1 while Redis, the FenceFloor or an election keeps this replica from doing what is due.", prometheus.GaugeValue, blocked)
+	send("blocked", "1 while Redis, the FenceFloor or an election keeps this replica from doing what is due.", prometheus.GaugeValue, oneIf(n.blocked.Load()))
+	send("suspended", "1 while the ticks are skipped on purpose.", prometheus.GaugeValue, oneIf(n.suspended.Load()))
 	send("overdue_seconds", "Time for which the next tick has been due without beginning, or 0.", prometheus.GaugeValue, n.overdue(w.s.now()).Seconds())
 	send("stopping_seconds", "Time for which a run has outlived its context, or 0.", prometheus.GaugeValue, n.stopping().Seconds())
+}
+
+func oneIf(condition bool) float64 {
+	if condition {
+		return 1
+	}
+	return 0
 }

@@ -44,13 +44,16 @@ func (w *worker) noteDelay(delay time.Duration) {
 	}
 }
 
+// timeToRecord is ample for a replica that has the lease to record its run.
+func (w *worker) timeToRecord() time.Duration { return 5 * w.shortPause() }
+
 // findStranger returns an error if the lease has stayed with a holder that is not running the job.
 func (w *worker) findStranger(ctx context.Context) error {
 	o := &w.obstacles
 	if o.takenSince.IsZero() {
 		o.takenSince = time.Now()
 	}
-	if time.Since(o.takenSince) < 5*w.shortPause() {
+	if time.Since(o.takenSince) < w.timeToRecord() {
 		return nil
 	}
 	h, err := w.redis.Holder(ctx)
@@ -69,10 +72,8 @@ func (w *worker) findStranger(ctx context.Context) error {
 func (w *worker) noticeRestart(ctx context.Context, within time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	select {
-	case w.s.turns <- struct{}{}:
-		_, _ = w.redis.Holder(ctx) // the tick will meet the same error
-		<-w.s.turns
-	case <-ctx.Done():
-	}
+	_ = w.s.inTurn(ctx, func() error { // the tick will meet the same error
+		_, err := w.redis.Holder(ctx)
+		return err
+	})
 }

@@ -30,10 +30,12 @@ func (w *worker) run(work context.Context, term *candidate.Term) error {
 	}
 	if err != nil && held.Err() != nil && runs.StackOf(err) == "" {
 		w.log.Info("Run was interrupted", "tick", r.Tick, "reason", context.Cause(held).Error(), "error", err.Error())
+		term.SetResult(string(runs.Interrupted))
 		w.noteInterruption(work, term, r)
 		return errBusy // without an outcome, it is taken over
 	}
 	r = r.Finish(err, w.s.now().Round(0))
+	term.SetResult(string(r.Outcome))
 	if err != nil && r.Retried < w.Retries {
 		r.RetryAt = r.End.Add(w.RetryDelay << min(r.Retried, 5))
 	}
@@ -71,7 +73,7 @@ func (w *worker) call(held context.Context, r runs.LastRun) error {
 // watch reports a run that keeps the next tick waiting, or ignores its context ctx. It returns when running ends.
 func (w *worker) watch(running, ctx context.Context, r runs.LastRun) {
 	var nextTick <-chan time.Time
-	if !r.Next.IsZero() {
+	if !r.Next.IsZero() && !w.isSuspended() {
 		nextTick = time.After(w.dueAt(r).Sub(w.s.now()))
 	}
 	for ctx.Err() == nil {

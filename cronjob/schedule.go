@@ -10,17 +10,20 @@ import (
 )
 
 // Replicas may disagree about a schedule: during a deployment that changes it, or because their zones differ. The record has the
-// next tick, and the replica that began last decides it.
+// next tick and Job.Suspend, and the replica that began last decides them.
 
 // withSchedule returns r with the next tick that counts, and reports whether that differs from the stored one.
 func (w *worker) withSchedule(r runs.LastRun) (_ runs.LastRun, isChanged bool) {
 	switch {
-	case r.Through.IsZero() || w.isOfFormerJob(r): // a new job has no past
+	case r.Through.IsZero() || w.isAfter(r): // a new job has no past
 		r = runs.LastRun{Through: w.origin(), Created: w.origin()}
 	case r.ScheduledAt.IsZero(): // the writer stores no next tick
 	case w.agrees(r) || w.isOutdated(r):
 		return r, false
-	case !r.Next.IsZero() && !r.Next.After(w.began): // the former schedule has a tick left
+	case w.hasNextTick(r) && r.Suspend:
+		r = w.skipThrough(r, w.began)
+	case w.hasNextTick(r):
+	case !r.Next.IsZero() && !r.Next.After(w.began) && !r.Suspend: // the former schedule has a tick left
 		return r, false
 	case w.began.After(r.Through): // nor has a new schedule
 		r.Through = w.began
@@ -28,7 +31,8 @@ func (w *worker) withSchedule(r runs.LastRun) (_ runs.LastRun, isChanged bool) {
 	return w.withNextTick(r), true
 }
 
-func (w *worker) isOfFormerJob(r runs.LastRun) bool { return r.Through.Before(w.Since) }
+// isAfter reports whether r is of a former job with the same name.
+func (j *Job) isAfter(r runs.LastRun) bool { return r.Through.Before(j.Since) }
 
 // origin returns from when the ticks of a job without a record count. One that is not young may have run ticks that Redis has lost.
 func (w *worker) origin() time.Time {
@@ -38,24 +42,27 @@ func (w *worker) origin() time.Time {
 	return w.began
 }
 
-// offset returns the part of the Spread by which this job runs after its ticks.
-func (w *worker) offset() time.Duration {
-	if w.Spread == 0 {
+// offsetOf returns the part of the spread by which a job runs after its ticks.
+func offsetOf(name string, spread time.Duration) time.Duration {
+	if spread == 0 {
 		return 0
 	}
-	sum := sha256.Sum256([]byte(w.name))
-	return time.Duration(binary.BigEndian.Uint64(sum[:]) % uint64(w.Spread)).Truncate(time.Millisecond)
+	sum := sha256.Sum256([]byte(name))
+	return time.Duration(binary.BigEndian.Uint64(sum[:]) % uint64(spread)).Truncate(time.Millisecond)
 }
 
 // withNextTick returns r with the next tick of this replica's schedule.
 func (w *worker) withNextTick(r runs.LastRun) runs.LastRun {
-	r.Next, r.Offset, r.Zone, r.ScheduledAt = w.next(r.Through), w.offset(), w.zone(), w.began
+	r.Next, r.Offset, r.Zone, r.ScheduledAt = w.next(r.Through), w.offset, w.zone(), w.began
+	r.Since, r.Suspend = w.Since.Round(0), w.Suspend
 	return r
 }
 
 func (w *worker) zone() string { return w.s.now().In(w.TimeZone).Format("MST") }
 
-func (w *worker) agrees(r runs.LastRun) bool { return r.Next.Equal(w.next(r.Through)) }
+func (w *worker) hasNextTick(r runs.LastRun) bool { return r.Next.Equal(w.next(r.Through)) }
+
+func (w *worker) agrees(r runs.LastRun) bool { return w.hasNextTick(r) && r.Suspend == w.Suspend }
 
 // isOutdated reports whether a replica that began later has stored another schedule.
 func (w *worker) isOutdated(r runs.LastRun) bool {
@@ -65,7 +72,7 @@ func (w *worker) isOutdated(r runs.LastRun) bool {
 // dueAt returns when this replica begins the next tick of r, or the zero Time. It leaves that of another schedule to the replicas
 // that have it, and returns to its own schedule only if they are gone.
 func (w *worker) dueAt(r runs.LastRun) time.Time {
-	switch due := r.Next.Add(w.offset()); {
+	switch due := r.Next.Add(w.offset); {
 	case r.Next.IsZero():
 		return time.Time{}
 	case w.isOutdated(r):
@@ -79,7 +86,7 @@ var errOtherSchedule = errors.New("unless a deployment is changing it, give all 
 
 // reportOtherSchedule logs once for each tick that this replica follows the schedule of another.
 func (w *worker) reportOtherSchedule(r runs.LastRun) {
-	if w.isOutdated(r) && !(r.Next.Equal(w.known.Next) && r.ScheduledAt.Equal(w.known.ScheduledAt)) {
+	if w.isOutdated(r) && !w.hasNextTick(r) && !(r.Next.Equal(w.known.Next) && r.ScheduledAt.Equal(w.known.ScheduledAt)) {
 		w.log.Error(errOtherSchedule, "A newer replica has another schedule, which counts",
 			"theirNextTick", r.Next, "theirZone", r.Zone, "ownNextTick", w.next(r.Through), "ownZone", w.zone())
 	}

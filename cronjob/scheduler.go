@@ -21,6 +21,9 @@ type Scheduler struct {
 	// turns bounds the jobs that talk to Redis at once, so that thousands on one tick do not time out together.
 	turns chan struct{}
 
+	changes      *changes
+	askForRights sync.Once
+
 	mu      sync.Mutex
 	jobs    map[string]Job
 	session *session // nil unless Run runs
@@ -41,7 +44,7 @@ func New(cfg Config, jobs ...Job) (*Scheduler, error) {
 	if err := cfg.complete(); err != nil {
 		return nil, fmt.Errorf("cronjob: Config.%w", err)
 	}
-	s := &Scheduler{cfg: cfg, now: time.Now, turns: make(chan struct{}, 128), jobs: make(map[string]Job)}
+	s := &Scheduler{cfg: cfg, now: time.Now, turns: make(chan struct{}, 128), changes: newChanges(cfg.OnChange), jobs: make(map[string]Job)}
 	for _, j := range jobs {
 		if _, isTaken := s.jobs[j.Name]; isTaken {
 			return nil, fmt.Errorf("cronjob: Name is %q for two jobs: give each its own", j.Name)
@@ -73,13 +76,35 @@ func (s *Scheduler) Set(j Job) error {
 }
 
 // Remove removes a job from this replica, if it is there. It does no I/O, and a run in progress ends normally. Redis keeps the last
-// run, so a job that is set again continues where it has stopped, unless it has a later Since.
-func (s *Scheduler) Remove(name string) {
+// run, so a job that is set again continues where it has stopped, unless it has a later Since. See also Forget.
+func (s *Scheduler) Remove(name string) { s.remove(name) }
+
+// remove returns the worker that it has stopped, or nil.
+func (s *Scheduler) remove(name string) *worker {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.jobs, name)
-	if s.session != nil {
-		s.stopWorker(name)
+	if s.session == nil {
+		return nil
+	}
+	return s.stopWorker(name)
+}
+
+func (s *Scheduler) job(name string) (_ Job, isSet bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	j, isSet := s.jobs[name]
+	return j, isSet
+}
+
+// inTurn calls talk when fewer than the most jobs are talking to Redis, unless ctx ends first.
+func (s *Scheduler) inTurn(ctx context.Context, talk func() error) error {
+	select {
+	case s.turns <- struct{}{}:
+		defer func() { <-s.turns }()
+		return talk()
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 
@@ -98,6 +123,7 @@ func (s *Scheduler) startWorker(j Job) error {
 	ctx, stop := context.WithCancel(session.ctx)
 	w.stop, session.byName[j.Name], session.running[w] = stop, w, struct{}{}
 	session.group.Go(func() {
+		defer close(w.done)
 		if err := w.loop(ctx, session.work); err != nil {
 			session.stop(err)
 		}
@@ -108,17 +134,18 @@ func (s *Scheduler) startWorker(j Job) error {
 	return nil
 }
 
-// stopWorker lets a job begin no more runs. The caller holds s.mu.
-func (s *Scheduler) stopWorker(name string) {
+// stopWorker lets a job begin no more runs, and returns its worker or nil. The caller holds s.mu.
+func (s *Scheduler) stopWorker(name string) *worker {
 	w := s.session.byName[name]
 	if w == nil {
-		return
+		return nil
 	}
 	w.stop()
 	delete(s.session.byName, name)
 	if s.cfg.Registerer != nil {
 		s.cfg.Registerer.Unregister(collector{w})
 	}
+	return w
 }
 
 // Run runs the jobs until ctx ends, and returns nil when their runs have returned. It retries errors of Redis. It returns an error
@@ -154,6 +181,7 @@ func (s *Scheduler) begin(session *session) error {
 		return errRunning
 	}
 	s.session = session
+	session.group.Go(func() { s.changes.deliver(session.ctx) })
 	for _, j := range s.jobs { // in the random order of a map, so that replicas begin a common tick with different jobs
 		if err := s.startWorker(j); err != nil {
 			return err

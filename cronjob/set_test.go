@@ -50,7 +50,7 @@ func TestSettingTheSameJobAgainSendsNothingAndKeepsThePhase(t *testing.T) {
 			setOn(t, w.job(Every(time.Hour), 0), r)
 			time.Sleep(time.Minute)
 		}
-		if n := w.servers[0].CommandCount() - before; n != 0 {
+		if n := w.servers[0].CommandCount() - before; n > pings(50*time.Minute) {
 			t.Errorf("%d commands", n)
 		}
 		if err := r.scheduler.Set(Job{Name: "job"}); err == nil {

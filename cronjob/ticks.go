@@ -1,6 +1,7 @@
 package cronjob
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/runs"
@@ -17,7 +18,10 @@ func (j *Job) next(t time.Time) time.Time {
 // plan is what the holder of a job's lease has to do.
 type plan struct {
 	run        time.Time // the tick, or zero
-	abandon    bool      // the last run, which has no end
+	takeOver   bool      // run is the tick of the last run, which has no end
+	abandon    bool      // that last run
+	trigger    bool      // a triggered run begins
+	skip       time.Time // the last of the ticks that are suspended, or zero
 	missed     int
 	lastMissed time.Time
 }
@@ -40,7 +44,7 @@ func (j *Job) plan(r runs.LastRun, oldest, now time.Time) (p plan) {
 	if r.Outcome == runs.Running && !r.Unscheduled {
 		outdated := !p.run.IsZero() && r.Tick.Before(oldest)
 		if p.abandon = outdated || r.Takeovers() >= j.BackoffLimit; !p.abandon {
-			return plan{run: r.Tick.In(j.TimeZone)}
+			return plan{run: r.Tick.In(j.TimeZone), takeOver: true}
 		}
 	}
 	if !p.run.IsZero() && p.run.Before(oldest) {
@@ -48,6 +52,9 @@ func (j *Job) plan(r runs.LastRun, oldest, now time.Time) (p plan) {
 	}
 	return p
 }
+
+// lastTick returns the last one that is due by p, or the zero Time.
+func (p plan) lastTick() time.Time { return cmp.Or(p.run, p.lastMissed) }
 
 // isAhead reports whether a knows more than b.
 func isAhead(a, b runs.LastRun) bool {

@@ -3,6 +3,11 @@ package cronjob
 import (
 	"context"
 	"time"
+
+	"github.com/ndyakov/go-redlock/internal/backoff"
+	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/redlock"
 )
 
 // edit is a call of Set for a job that runs already.
@@ -25,10 +30,13 @@ func (w *worker) apply(e edit) (isMoved bool) {
 	r, _ := w.withSchedule(w.known)
 	former := w.Job
 	w.Job = e.job
-	if !w.next(r.Through).Equal(former.next(r.Through)) || !w.Since.Equal(former.Since) {
+	if !w.next(r.Through).Equal(former.next(r.Through)) || !w.Since.Equal(former.Since) || w.Suspend != former.Suspend {
 		w.began, isMoved = e.at, true
 	}
-	return isMoved || w.Spread != former.Spread
+	if w.Spread != former.Spread {
+		w.offset, isMoved = offsetOf(w.name, w.Spread), true
+	}
+	return isMoved
 }
 
 // applyPending applies an edit that has come during a run, or between two retries.
@@ -40,20 +48,56 @@ func (w *worker) applyPending() {
 	}
 }
 
-// awaitRun waits until the next run is due, or has moved.
-func (w *worker) awaitRun(ctx context.Context) {
-	due, lead := w.nextRun(), w.s.cfg.LeaseDuration+5*w.shortPause()
+// pollWithoutChannel is about how often a job looks for requests if it cannot subscribe to its channel.
+const pollWithoutChannel = time.Minute
+
+// listen wakes the worker whenever a run has ended or somebody has made a request, until ctx ends.
+func (w *worker) listen(ctx context.Context, watch *redlock.Watch, job string) {
+	watch.Poll = pollWithoutChannel
+	for watch.Wait(ctx, redlock.MaxExpiry) == nil {
+		signal(w.notices)
+		w.s.changes.add(job)
+	}
+}
+
+// dropNotices is for a worker that is about to read what they announce.
+func (w *worker) dropNotices() {
+	select {
+	case <-w.notices:
+	default:
+	}
+}
+
+// wakeReason says why a worker has stopped waiting.
+type wakeReason int
+
+const (
+	byTime wakeReason = iota
+	byEdit            // which moves the next run
+	byNotice
+	byStop
+)
+
+// awaitRun waits until the next run is due, or may have moved.
+func (w *worker) awaitRun(ctx context.Context) wakeReason {
+	due, lead := w.nextRun(), w.s.cfg.LeaseDuration+w.delayMargin()
 	if due.Sub(w.s.now()) > 2*lead {
-		if !w.sleepUntil(ctx, due.Add(-lead)) {
-			return
+		if reason := w.sleepUntil(ctx, due.Add(-lead)); reason != byTime {
+			return reason
 		}
 		w.noticeRestart(ctx, due.Sub(w.s.now()))
 	}
-	w.sleepUntil(ctx, due)
+	return w.sleepUntil(ctx, due)
 }
 
-// nextRun returns when the next tick or a retry is due, or the zero Time.
+// delayMargin is how long before a tick a lock delay should end.
+func (w *worker) delayMargin() time.Duration { return w.s.cfg.LeaseDuration / 6 }
+
+// nextRun returns when the next tick, a retry or a triggered run is due, or the zero Time.
 func (w *worker) nextRun() time.Time {
+	if w.known.Awaits(w.control) {
+		return w.s.now()
+	}
 	tick, retry := w.dueAt(w.known), w.known.RetryAt
 	if tick.IsZero() || !retry.IsZero() && retry.Before(tick) {
 		return retry
@@ -61,8 +105,14 @@ func (w *worker) nextRun() time.Time {
 	return tick
 }
 
-// sleepUntil waits for a time, or with the zero Time for ever. It returns false if ctx ends first, or an edit moves the next run.
-func (w *worker) sleepUntil(ctx context.Context, t time.Time) bool {
+// isIdle reports whether no run is due.
+func (w *worker) isIdle() bool {
+	due := w.nextRun()
+	return w.known.Outcome != runs.Running && (due.IsZero() || w.s.now().Before(due))
+}
+
+// sleepUntil waits for a time, or with the zero Time for ever.
+func (w *worker) sleepUntil(ctx context.Context, t time.Time) wakeReason {
 	for t.IsZero() || w.s.now().Before(t) {
 		var timer <-chan time.Time
 		if !t.IsZero() {
@@ -72,11 +122,37 @@ func (w *worker) sleepUntil(ctx context.Context, t time.Time) bool {
 		case <-timer:
 		case e := <-w.edits:
 			if w.apply(e) {
-				return false
+				return byEdit
 			}
+		case <-w.notices:
+			return byNotice
 		case <-ctx.Done():
-			return false
+			return byStop
 		}
 	}
-	return true
+	return byTime
 }
+
+// awaitRetry pauses after a step that has failed with err. Only a worker that waits for the lease heeds notices: after other errors
+// its own release would wake it again and again.
+func (w *worker) awaitRetry(ctx context.Context, err error, retries int) {
+	pause := min(w.shortPause()<<min(retries, 3), w.StartingDeadline/4)
+	if until := w.nextRun().Sub(w.s.now()); until > 0 {
+		pause = min(pause, until)
+	}
+	if delay := redlock.DelayOf(err); delay > 0 {
+		pause = min(pause, delay)
+	}
+	var notices <-chan struct{}
+	if err == errBusy || candidate.IsContended(err) {
+		notices = w.notices
+	}
+	select {
+	case <-time.After(backoff.Jittered(pause)):
+	case <-notices:
+	case <-ctx.Done():
+	}
+}
+
+// shortPause is the first pause before a retry: a second by default.
+func (w *worker) shortPause() time.Duration { return w.s.cfg.LeaseDuration / 30 }

@@ -3,38 +3,49 @@ package cronjob
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/go-logr/logr"
 
-	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
-	"github.com/ndyakov/go-redlock/redlock"
+	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
 // worker runs one job on this replica.
 type worker struct {
-	Job           // it belongs to the goroutine of loop
-	name   string // with the namespace
-	edits  chan edit
-	stop   context.CancelFunc
-	s      *Scheduler
-	redis  *runs.Job
-	log    logr.Logger
-	counts counts
+	Job            // it belongs to the goroutine of loop
+	name    string // with the namespace
+	edits   chan edit
+	notices chan struct{} // holds a token when Redis may have news
+	stop    context.CancelFunc
+	done    chan struct{} // closed when loop has returned
+	s       *Scheduler
+	redis   *runs.Job
+	log     logr.Logger
+	counts  counts
 
 	began     time.Time
+	offset    time.Duration
 	known     runs.LastRun // the latest that it has read or made; it replaces one that Redis has lost
+	control   runs.Control // likewise
 	obstacles obstacles
 }
 
-func (s *Scheduler) newWorker(j Job) *worker {
+func (s *Scheduler) settings() runs.Settings {
 	c := &s.cfg
-	name := c.Namespace + "/" + j.Name
-	log := c.Logger.WithValues("job", name)
-	settings := runs.Settings{Manager: c.Manager, Namespace: c.Namespace, Identity: c.Identity, Expiry: c.LeaseDuration, FenceFloor: c.FenceFloor}
-	w := &worker{Job: j, name: name, edits: make(chan edit, 1), s: s, redis: settings.NewJob(j.Name, log), log: log, began: s.now().Round(0)}
+	return runs.Settings{Manager: c.Manager, Namespace: c.Namespace, Identity: c.Identity, Expiry: c.LeaseDuration, FenceFloor: c.FenceFloor}
+}
+
+func (s *Scheduler) newWorker(j Job) *worker {
+	name := s.cfg.Namespace + "/" + j.Name
+	log := s.cfg.Logger.WithValues("job", name)
+	w := &worker{
+		Job: j, name: name, s: s, redis: s.settings().NewJob(j.Name, log), log: log,
+		edits: make(chan edit, 1), notices: make(chan struct{}, 1), done: make(chan struct{}),
+		began: s.now().Round(0), offset: offsetOf(name, j.Spread),
+	}
 	w.note(runs.LastRun{})
 	return w
 }
@@ -43,16 +54,28 @@ var errBusy = errors.New("a run has no end yet")
 
 // loop runs the ticks until ctx ends. Runs get the context work.
 func (w *worker) loop(ctx, work context.Context) error {
+	watch, job := w.redis.Watch(), w.Name
+	defer watch.Close()
+	var listener sync.WaitGroup
+	defer listener.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	listener.Go(func() { w.listen(ctx, watch, job) })
+
 	var logged time.Time
-	for retries := 0; ctx.Err() == nil; {
+	for retries, woken := 0, byTime; ctx.Err() == nil; {
 		w.applyPending()
+		w.dropNotices()
 		err := w.step(ctx, work)
-		reason := w.explain(ctx, err)
+		var reason error
+		if woken != byNotice || !w.isIdle() { // an outage between two ticks does not block the job
+			reason = w.explain(ctx, err)
+		}
 		w.counts.blocked.Store(reason != nil)
 		switch {
 		case err == nil:
 			retries, w.obstacles = 0, obstacles{}
-			w.awaitRun(ctx)
+			woken = w.awaitRun(ctx)
 			continue
 		case candidate.IsClosed(err):
 			return err
@@ -60,30 +83,23 @@ func (w *worker) loop(ctx, work context.Context) error {
 			logged = time.Now()
 			w.log.Error(reason, "The job cannot run; retrying")
 		}
-		pause := min(w.shortPause()<<min(retries, 3), w.StartingDeadline/4)
-		if until := w.nextRun().Sub(w.s.now()); until > 0 {
-			pause = min(pause, until)
-		}
-		if delay := redlock.DelayOf(err); delay > 0 {
-			pause = min(pause, delay)
-		}
+		w.awaitRetry(ctx, err, retries)
 		retries++
-		backoff.Sleep(ctx, backoff.Jittered(pause))
 	}
 	return nil
 }
 
-// shortPause is the first pause before a retry: a second by default.
-func (w *worker) shortPause() time.Duration { return w.s.cfg.LeaseDuration / 30 }
-
 // step does what is due. After nil, nothing is until the next tick.
 func (w *worker) step(ctx, work context.Context) error {
-	w.s.turns <- struct{}{} // those ahead end with ctx
-	term, err := w.claim(ctx)
-	<-w.s.turns
+	var term *candidate.Term
+	err := w.s.inTurn(ctx, func() (err error) {
+		term, err = w.claim(ctx)
+		return err
+	})
 	if term == nil {
 		return err
 	}
+	term.SetResult(wire.NoRun)
 	defer term.Release(ctx)
 	if err != nil || w.known.Outcome != runs.Running || w.known.Fence != term.Epoch {
 		return err
@@ -96,7 +112,7 @@ func (w *worker) claim(ctx context.Context) (*candidate.Term, error) {
 	if due, err := w.read(ctx); !due {
 		return nil, err
 	}
-	if r := w.known; r.Outcome == runs.Running && r.End.IsZero() && w.s.now().Sub(r.Start).Abs() < w.takeoverWait(r.Takeovers()) {
+	if r := w.known; r.Outcome == runs.Running && !r.HasStopped() && w.s.now().Sub(r.Start).Abs() < w.takeoverWait(r.Takeovers()) {
 		if r.Takeovers() > 0 { // a long wait, in which Redis may lose the counter
 			_, _ = w.redis.Holder(ctx)
 		}
@@ -110,20 +126,9 @@ func (w *worker) claim(ctx context.Context) (*candidate.Term, error) {
 		return term, err
 	}
 	now := w.s.now().Round(0)
-	r, _ := w.withSchedule(w.known)
+	r, _ := w.updated(w.known)
 	p := w.planAt(r, now)
-	if p.abandon {
-		r = r.Finish(errAbandoned, now)
-	}
-	if p.missed > 0 {
-		r.Through, r.LastMissed = p.lastMissed, p.lastMissed
-	}
-	if !p.run.IsZero() {
-		r = r.Begin(p.run, w.s.cfg.Identity, term.Epoch, now)
-	}
-	if !r.Next.IsZero() && !r.Next.After(r.Through) {
-		r = w.withNextTick(r)
-	}
+	r = w.carryOut(p, r, term.Epoch, now)
 	// Not with ctx: a start that is recorded must be followed by its run.
 	if err := w.redis.Write(context.WithoutCancel(ctx), term, r); err != nil {
 		return term, err
@@ -136,6 +141,28 @@ func (w *worker) claim(ctx context.Context) (*candidate.Term, error) {
 	return term, nil
 }
 
+// carryOut returns the record that follows r by a plan.
+func (w *worker) carryOut(p plan, r runs.LastRun, epoch uint64, now time.Time) runs.LastRun {
+	if p.abandon {
+		r = r.Finish(errAbandoned, now)
+	}
+	if p.missed > 0 {
+		r.Through, r.LastMissed = p.lastMissed, p.lastMissed
+	}
+	if !p.skip.IsZero() {
+		r.Through = p.skip
+	}
+	if p.trigger {
+		r = r.BeginTriggered(w.control.TriggeredAt, w.s.cfg.Identity, epoch, now.In(w.TimeZone))
+	} else if !p.run.IsZero() {
+		r = r.Begin(p.run, w.s.cfg.Identity, epoch, now)
+	}
+	if !r.Next.IsZero() && !r.Next.After(r.Through) {
+		r = w.withNextTick(r)
+	}
+	return r
+}
+
 // takeoverWait returns how long after its start an attempt is left alone. It doubles, because the job may be what kills its processes.
 func (w *worker) takeoverWait(takeovers int) time.Duration {
 	if takeovers <= 0 || takeovers >= w.BackoffLimit {
@@ -144,13 +171,22 @@ func (w *worker) takeoverWait(takeovers int) time.Duration {
 	return min(w.s.cfg.LeaseDuration, time.Hour) << min(takeovers, 4)
 }
 
-// planAt is plan for this replica, and with retries.
+// planAt is plan for this replica, and with retries and requests.
 func (w *worker) planAt(r runs.LastRun, now time.Time) plan {
 	if now.Before(w.dueAt(r)) {
 		r.Next = time.Time{}
 	}
-	latest := now.Add(-w.offset())
+	latest := now.Add(-w.offset)
 	p := w.plan(r, latest.Add(-w.StartingDeadline).Add(-w.obstacles.delayed), latest)
+	if p.takeOver {
+		return p
+	}
+	if w.isSuspended() {
+		p = plan{abandon: p.abandon, skip: p.lastTick()}
+	}
+	if r.Awaits(w.control) && (p.run.IsZero() || w.control.TriggeredAt.Before(p.run)) {
+		return plan{abandon: p.abandon, skip: p.skip, trigger: true}
+	}
 	if p.run.IsZero() && !r.RetryAt.IsZero() && !r.RetryAt.After(now) {
 		p.run = r.Tick.In(w.TimeZone)
 	}
@@ -171,10 +207,13 @@ func (w *worker) noteMissed(reason error, p plan) {
 
 // read updates what is known, and reports whether the last run has to change.
 func (w *worker) read(ctx context.Context) (due bool, err error) {
-	if w.isOfFormerJob(w.known) {
+	if w.isAfter(w.known) {
 		w.known = runs.LastRun{}
 	}
 	r, err := w.redis.Read(ctx)
+	if err == nil {
+		err = w.readControl(ctx, r)
+	}
 	if err != nil || isAhead(w.known, r) {
 		return err == nil, err
 	}
@@ -186,17 +225,23 @@ func (w *worker) read(ctx context.Context) (due bool, err error) {
 	if r.Tick.Sub(w.s.now()) > time.Hour {
 		w.log.Error(nil, "A tick in the future has run, and earlier ones will not: check the clocks", "tick", r.Tick, "by", r.Identity)
 	}
-	r, isChanged := w.withSchedule(r)
+	r, isChanged := w.updated(r)
 	return isChanged || w.planAt(r, w.s.now()) != plan{}, nil
 }
 
 func (w *worker) note(r runs.LastRun) {
+	if r.Fence != w.known.Fence || r.Outcome != w.known.Outcome { // the start of a run has no notice
+		w.s.changes.add(w.Name)
+	}
 	w.known = r
 	w.counts.lastSuccess.Store(max(r.LastSuccess.Unix(), 0))
-	if !r.Tick.IsZero() {
+	if !r.Tick.IsZero() && !r.Triggered {
 		w.counts.lateness.Store(int64(r.Start.Sub(r.Tick) - r.Offset))
 	}
-	r, _ = w.withSchedule(r)
-	due := w.dueAt(r)
+	var due time.Time
+	if r, _ = w.updated(r); !w.isSuspended() && !r.Suspend {
+		due = w.dueAt(r)
+	}
 	w.counts.nextTick.Store(&due)
+	w.counts.suspended.Store(w.isSuspended() || r.Suspend)
 }

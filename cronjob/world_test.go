@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -79,12 +80,12 @@ func (w *world) job(s Schedule, d time.Duration) Job {
 	}}
 }
 
-// wantRuns checks the ticks that have run, in multiples of unit.
+// wantRuns checks the ticks that have run, in whole multiples of unit. That of a triggered run may be a second later.
 func (w *world) wantRuns(unit time.Duration, want ...time.Duration) {
 	w.t.Helper()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !slices.EqualFunc(w.ticks, want, func(got, n time.Duration) bool { return got == n*unit }) {
+	if !slices.EqualFunc(w.ticks, want, func(got, n time.Duration) bool { return got.Truncate(time.Second) == n*unit }) {
 		w.t.Errorf("these ticks ran: %v; want %d times %v\n%s", w.ticks, want, unit, &w.log)
 	}
 }
@@ -99,6 +100,7 @@ type replica struct {
 	scheduler *Scheduler
 	links     []*bubble.Link
 	registry  *prometheus.Registry
+	changes   atomic.Int32 // calls of OnChange
 	stop      func()
 }
 
@@ -110,7 +112,8 @@ func (w *world) start(ahead time.Duration, jobs ...Job) *replica {
 		r.links, nodes = append(r.links, link), append(nodes, link.Client(w.t, func(o *redis.Options) { o.DialerRetries = 1 }))
 	}
 	m, _ := redlock.New(nodes...)
-	s, err := New(Config{Manager: m, Registerer: r.registry, Logger: funcr.New(func(_, line string) {
+	onChange := func(context.Context, string) { r.changes.Add(1) }
+	s, err := New(Config{Manager: m, Registerer: r.registry, OnChange: onChange, Logger: funcr.New(func(_, line string) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.log.WriteString(line + "\n")
@@ -153,6 +156,24 @@ func (r *replica) lastRun(t *testing.T) runs.LastRun {
 		t.Fatal(err)
 	}
 	return last
+}
+
+func (r *replica) status(t *testing.T) Status {
+	t.Helper()
+	status, err := r.scheduler.Status(t.Context(), "job")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return status
+}
+
+// must makes a request, such as Suspend, and lets the replicas answer it.
+func (w *world) must(request func(context.Context, string) error) {
+	w.t.Helper()
+	if err := request(w.t.Context(), "job"); err != nil {
+		w.t.Fatal(err)
+	}
+	time.Sleep(100 * time.Millisecond)
 }
 
 func (r *replica) metric(name string) float64 {

@@ -19,7 +19,7 @@ func WithIdentity(identity string) LockOption {
 	return func(o *lockOptions) { o.identity = identity }
 }
 
-// EndReason says why a Term has ended.
+// EndReason says why a Term has ended. The term of a job or a command has its result instead, such as "failed" or "exit code 7".
 type EndReason string
 
 const (
@@ -88,6 +88,20 @@ func (t *term) noteEnd() {
 	e := *t.lease.entry.Load()
 	e.Fence, e.End, e.Reason = t.fence, earlier(time.Now(), t.until.Time()).UnixMilli(), string(reason)
 	t.lease.entry.Store(&e)
+}
+
+// noteResult replaces the reason of an entry that has ended, if the caller of Unlock has given one. That of a loss stays.
+func (e *historyEntry) noteResult(standing *wire.Standing, isLost bool) {
+	if e == nil || standing == nil {
+		return
+	}
+	entry := *e.Load()
+	if standing.Result == wire.NoRun {
+		entry.Reason = ""
+	} else if standing.Result != "" && !isLost {
+		entry.Reason = standing.Result
+	}
+	e.Store(&entry)
 }
 
 // History returns the last terms of the lease at key that had WithIdentity, the oldest first: about 100, of the last 30 days.

@@ -35,6 +35,7 @@ func (l *Lock) Unlock(ctx context.Context) error {
 		}
 		return failed("release", l.key, ErrNotHeld)
 	}
+	t.lease.entry.noteResult(wire.StandingFrom(ctx), s == lost)
 	err := l.release(ctx, t, s)
 	if s == held {
 		l.reporter.released(t, was, err)

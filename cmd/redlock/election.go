@@ -133,7 +133,7 @@ func (r *reader) read(ctx context.Context, namespace, name string) (electionStat
 		err = errNoElection(keys.Lease, "held by a lock")
 	}
 	if err == nil {
-		s.LastRun, err = runs.Summarize(ctx, r.Manager, keys.LastRun, h.Epoch)
+		s.LastRun, err = runs.Summarize(ctx, r.Manager, keys, h.Epoch)
 	}
 	s.Nodes = r.readNodes(ctx, keys, s)
 	return s, err

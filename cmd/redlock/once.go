@@ -46,7 +46,7 @@ func (r *runner) beginRun(term context.Context) (begun bool) {
 // countedAgo returns the time since the start of the last run that makes others skip the command, or 0. A job in Go stores its runs
 // without a TTL, so only the clocks can tell their age.
 func countedAgo(last runs.LastRun) time.Duration {
-	if isOfGo := last.ExitCode == nil && !last.End.IsZero() && last.Outcome != runs.Running; isOfGo {
+	if isOfGo := last.ExitCode == nil && last.HasResult(); isOfGo {
 		return max(time.Since(last.Start), 1)
 	}
 	return last.CountedAgo

@@ -107,7 +107,7 @@ func (c *Candidate) lockOptions(a *Attempt) []redlock.LockOption {
 	if c.cfg.FenceFloor != nil || a.Floor > 0 && c.counterKey != "" {
 		options = append(options, redlock.WithFenceFloor(c.floor(a.Floor, cmp.Or(a.FloorTimeout, Timeout{a.LeaseDuration, "the TTL of the lease"}))))
 	}
-	if !c.isJob {
+	if !c.cfg.NoHistory {
 		options = append(options, redlock.WithIdentity(c.Identity))
 	}
 	if c.Metrics != nil {

@@ -42,7 +42,8 @@ type Config struct {
 	RetryPeriod      time.Duration // of the checks, and the unit of all waits for ranks
 	StopTimeout      time.Duration
 
-	Logger logr.Logger
+	NoHistory bool
+	Logger    logr.Logger
 }
 
 // Metrics counts what happens to a candidate.
@@ -84,7 +85,7 @@ func New(cfg Config) (*Candidate, error) {
 	return newCandidate(cfg, false), nil
 }
 
-// NewJob returns a candidate for the runs of a job, whose driver has checked cfg. It always has epochs, and keeps no history.
+// NewJob returns a candidate for the runs of a job, whose driver has checked cfg. It always has epochs, and no rank.
 func NewJob(cfg Config) *Candidate { return newCandidate(cfg, true) }
 
 func newCandidate(cfg Config, isJob bool) *Candidate {

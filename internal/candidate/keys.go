@@ -19,6 +19,11 @@ type Keys struct {
 	Epoch   string // {namespace/name}:epoch, the counter; never deleted
 	Fence   string // {namespace/name}:fence, the counter of a job in Go
 	LastRun string // {namespace/name}:last-run, of a job
+
+	// Control has the requests to a job in Go. Its lock has the channel of the lease, so a release wakes the job's replicas.
+	Control      string // {namespace/name}:control
+	ControlLock  string // {namespace/name}
+	ControlFence string // {namespace/name}:control-fence, the counter of that lock
 }
 
 // NewKeys returns the keys of namespace/name. The namespace may be empty. An error begins with the name of a field.
@@ -38,7 +43,10 @@ func NewKeys(namespace, name string) (Keys, error) {
 // KeysOf is NewKeys for any names.
 func KeysOf(namespace, name string) Keys {
 	tag := "{" + namespace + "/" + name + "}"
-	return Keys{Lease: tag + ":lease", Epoch: tag + ":epoch", Fence: tag + ":fence", LastRun: tag + ":last-run"}
+	return Keys{
+		Lease: tag + ":lease", Epoch: tag + ":epoch", Fence: tag + ":fence", LastRun: tag + ":last-run",
+		Control: tag + ":control", ControlLock: tag, ControlFence: tag + ":control-fence",
+	}
 }
 
 // LastEpoch returns the epoch of the latest term or run, or 0.

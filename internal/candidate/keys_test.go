@@ -11,7 +11,10 @@ func TestKeysShareAHashTag(t *testing.T) {
 		{"", "name", "{/name}"},
 		{"ns", "a/b", "{ns/a/b}"},
 	} {
-		want := Keys{Lease: c.tag + ":lease", Epoch: c.tag + ":epoch", Fence: c.tag + ":fence", LastRun: c.tag + ":last-run"}
+		want := Keys{
+			Lease: c.tag + ":lease", Epoch: c.tag + ":epoch", Fence: c.tag + ":fence", LastRun: c.tag + ":last-run",
+			Control: c.tag + ":control", ControlLock: c.tag, ControlFence: c.tag + ":control-fence",
+		}
 		if got, err := NewKeys(c.namespace, c.name); err != nil || got != want {
 			t.Errorf("keys of %q, %q are %+v: %v", c.namespace, c.name, got, err)
 		}

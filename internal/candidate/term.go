@@ -39,6 +39,7 @@ type Term struct {
 	toldAt      time.Time   // when the work was told to stop
 	overdue     *time.Timer // logs work that does not return
 	endedAt     time.Time
+	result      string // see SetResult
 }
 
 // Held reports whether the lease is valid now. t may be nil.
@@ -184,10 +185,18 @@ func (t *Term) Leading() bool {
 // LeaveToExpire ends the renewals of a lease that is not released.
 func (t *Term) LeaveToExpire() { t.Lock.StopRenewing() }
 
+// SetResult says what the history shows for this term instead of a reason: see wire.Standing.
+func (t *Term) SetResult(result string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.result = result
+}
+
 // Release releases the lease, and tells the history why. Its errors are those of redlock.Lock.Unlock.
 func (t *Term) Release(ctx context.Context) error {
 	t.mu.Lock()
 	rank := Rank{Priority: t.metadata.Priority, Unable: t.wasUnable}
+	standing := &wire.Standing{Rank: rank.score(), Result: t.result} // the script tells whether a better candidate was the reason
 	t.mu.Unlock()
 	switch cause := t.Cause(); {
 	case errors.Is(cause, ErrUnhealthy):
@@ -195,10 +204,7 @@ func (t *Term) Release(ctx context.Context) error {
 	case errors.Is(cause, ErrSteppedDown):
 		t.Lock.SetEndReason(redlock.EndSteppedDown)
 	}
-	if !t.candidate.isJob { // the script tells whether a better candidate was the reason
-		ctx = wire.WithStanding(ctx, &wire.Standing{Rank: rank.score()})
-	}
-	return t.Lock.Unlock(ctx)
+	return t.Lock.Unlock(wire.WithStanding(ctx, standing))
 }
 
 // ReleaseLost lets others lead if the lease is lost. Call it when the work has returned: otherwise they wait until its TTL has ended.

@@ -52,6 +52,7 @@ func NewGate(s Settings, minHold time.Duration) (*Gate, error) {
 		return nil, fmt.Errorf("MinHold is %v: it must be positive", minHold)
 	}
 	s.Expiry, s.Identity = cmp.Or(s.Expiry, candidate.DefaultJobLeaseDuration), candidate.DefaultJobIdentity()
+	s.NoHistory = true // a lease that is left to expire after MinHold could not end its entry
 	return &Gate{settings: s, minHold: cmp.Or(minHold, 500*time.Millisecond), opened: time.Now(), jobs: make(map[string]*gatedJob)}, nil
 }
 

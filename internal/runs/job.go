@@ -16,6 +16,7 @@ type Settings struct {
 	Namespace, Identity string
 	Expiry              time.Duration
 	FenceFloor          func(ctx context.Context, job string) (uint64, error) // may be nil
+	NoHistory           bool
 }
 
 // Job is the candidate and the last run of one job. Each run has a term of its own.
@@ -26,7 +27,7 @@ type Job struct {
 
 // NewJob returns a Job. It does no I/O.
 func (s Settings) NewJob(name string, log logr.Logger) *Job {
-	cfg := candidate.Config{Manager: s.Manager, Namespace: s.Namespace, Name: name, Identity: s.Identity, Logger: log}
+	cfg := candidate.Config{Manager: s.Manager, Namespace: s.Namespace, Name: name, Identity: s.Identity, NoHistory: s.NoHistory, Logger: log}
 	if s.FenceFloor != nil {
 		cfg.FenceFloor = func(ctx context.Context) (uint64, error) { return s.FenceFloor(ctx, name) }
 	}
@@ -51,6 +52,14 @@ func (j *Job) Holder(ctx context.Context) (candidate.Holder, error) {
 func (j *Job) Read(ctx context.Context) (LastRun, error) {
 	return Read(ctx, j.settings.Manager, j.candidate.Keys.LastRun)
 }
+
+// ReadControl returns the requests to the job, whose last run is r.
+func (j *Job) ReadControl(ctx context.Context, r LastRun) (Control, error) {
+	return ReadControl(ctx, j.settings.Manager, j.candidate.Keys, r)
+}
+
+// Watch returns a Watch that wakes at the end of each term, and after each request.
+func (j *Job) Watch() *redlock.Watch { return j.settings.Manager.Watch(j.candidate.Keys.Lease) }
 
 // Write stores the last run.
 func (j *Job) Write(ctx context.Context, t *candidate.Term, r LastRun) error {

@@ -21,6 +21,9 @@ const (
 	Succeeded Outcome = "succeeded"
 	Failed    Outcome = "failed"
 	Ended     Outcome = "ended" // its result is unknown
+
+	// Interrupted stands only in the history. The last run stays Running, so that it is taken over.
+	Interrupted Outcome = "interrupted"
 )
 
 // Run is one run of a job. Its times are by the clock of its process.
@@ -40,6 +43,9 @@ type Run struct {
 
 	// Unscheduled says that a command or another scheduler has run a job of package cronjob between two ticks.
 	Unscheduled bool `json:"unscheduled,omitempty"`
+
+	// Triggered says that the Tick is the time of a trigger, and none of the schedule.
+	Triggered bool `json:"triggered,omitempty"`
 }
 
 // LastRun is what Redis knows of a job.
@@ -56,6 +62,12 @@ type LastRun struct {
 	ScheduledAt time.Time     `json:"scheduledAt,omitzero"` // when that replica began; zero if Next is unknown
 	Offset      time.Duration `json:"offset,omitempty"`     // from a tick to its run
 
+	// Likewise, and formats before 9 drop them.
+	Since       time.Time  `json:"since,omitzero"`       // Job.Since
+	Suspend     bool       `json:"suspend,omitempty"`    // Job.Suspend of the replica that has stored Next
+	Suspension  Suspension `json:"suspension,omitzero"`  // the latest of the Control that a replica has seen
+	TriggeredAt time.Time  `json:"triggeredAt,omitzero"` // see triggersThrough
+
 	// CountedAgo is the time since the start of the last run that counts for redlock run --within, or 0. It is stored as the TTL of
 	// the key, so that no clocks are compared.
 	CountedAgo time.Duration `json:"-"`
@@ -68,19 +80,36 @@ const (
 	maxError = 500 // bytes
 )
 
+// IsScheduled reports whether package cronjob runs the job, in format 8 or later.
+func (r LastRun) IsScheduled() bool { return !r.ScheduledAt.IsZero() || !r.Created.IsZero() }
+
 // Begin returns r with a new run.
 func (r LastRun) Begin(tick time.Time, identity string, epoch uint64, now time.Time) LastRun {
+	if r.IsScheduled() {
+		r.TriggeredAt = r.triggersThrough()
+	}
 	former := r.Run
 	r.Run = Run{Tick: tick, Identity: identity, Fence: epoch, Attempt: 1, Start: now, Outcome: Running}
 	if tick.Equal(former.Tick) {
-		r.Attempt, r.Retried = former.Attempt+1, former.Retried
+		r.Attempt, r.Retried, r.Triggered = former.Attempt+1, former.Retried, former.Triggered
 		if !former.RetryAt.IsZero() {
 			r.Retried++
 		}
 	}
-	if r.CountedAgo = 0; tick.After(r.Through) {
+	if r.CountedAgo = 0; tick.After(r.Through) && !r.Triggered {
 		r.Through = tick
 	}
+	return r
+}
+
+// BeginTriggered returns r with the run for a trigger.
+func (r LastRun) BeginTriggered(at time.Time, identity string, epoch uint64, now time.Time) LastRun {
+	tick := at.In(now.Location())
+	if now.Before(at) { // the clock of the caller is ahead
+		tick = now
+	}
+	r.Run = Run{Tick: tick, Identity: identity, Fence: epoch, Attempt: 1, Start: now, Outcome: Running, Triggered: true}
+	r.TriggeredAt, r.CountedAgo = at, 0
 	return r
 }
 
@@ -104,6 +133,13 @@ func (r LastRun) BeginAt(called time.Time, identity string, epoch uint64, now ti
 
 // Takeovers returns how often the tick of r has been taken over.
 func (r Run) Takeovers() int { return r.Attempt - 1 - r.Retried }
+
+// HasStopped reports whether the process of r has noted its end, with or without a result. If it is still Running then, it was
+// interrupted, and its process has not died.
+func (r Run) HasStopped() bool { return !r.End.IsZero() }
+
+// HasResult reports whether r has returned by itself.
+func (r Run) HasResult() bool { return r.HasStopped() && r.Outcome != Running }
 
 // ErrUnknown is the result of a run that its scheduler does not tell.
 var ErrUnknown = errors.New("the result is unknown")

@@ -75,10 +75,11 @@ func TestSummarySaysHowTheLastRunHasEnded(t *testing.T) {
 		{next(running, time.Hour), 7, "overdue: the tick of 2026-01-02 04:00:00 +00:00 waits for this run", true},
 		{LastRun{Run: Run{Outcome: Succeeded}, Next: tick, Offset: 2 * time.Hour}, 0, "succeeded", false},
 		{LastRun{Run: Run{Outcome: Failed, Error: "no disk", RetryAt: tick}}, 0, "failed, with a retry at 2026-01-02 03:00:00 +00:00: no disk", true},
+		{LastRun{Run: Run{Outcome: Succeeded}, Next: tick, Suspend: true}, 0, "succeeded", false},
 		{next(LastRun{}, time.Hour), 9, "overdue: the tick of 2026-01-02 04:00:00 +00:00 waits for a holder of the lease that runs no job", true},
 	} {
-		if got, bad := c.lastRun.result(c.held, tick.Add(2*time.Hour)); got != c.want || bad != c.bad {
-			t.Errorf("%+v is %q, bad %v; want %q, %v", c.lastRun, got, bad, c.want, c.bad)
+		if s := summarize(c.lastRun, Control{}, c.held, tick.Add(2*time.Hour)); s.Result != c.want || s.Bad != c.bad {
+			t.Errorf("%+v is %q, bad %v; want %q, %v", c.lastRun, s.Result, s.Bad, c.want, c.bad)
 		}
 	}
 }

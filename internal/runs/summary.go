@@ -9,24 +9,60 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Summary is a LastRun as the command shows it.
+// Summary is the state of a job, for people.
 type Summary struct {
 	LastRun
-	Result string `json:"result"`
-	Bad    bool   `json:"bad,omitempty"`
+	IsRunning   bool      `json:"running"`
+	IsSuspended bool      `json:"suspended"`              // by a request, or by its program
+	IsTriggered bool      `json:"triggerWaits,omitempty"` // and that run has not begun
+	NextRun     time.Time `json:"nextRun,omitzero"`       // the next tick with its offset; zero while it is suspended
+	Result      string    `json:"result"`
+	Bad         bool      `json:"bad,omitempty"`
 }
 
-// Summarize returns the last run at key, or nil if there is none, or if the Redis user may not read it.
-func Summarize(ctx context.Context, m *redlock.Manager, key string, held uint64) (*Summary, error) {
-	r, err := Read(ctx, m, key)
+// Summarize returns the state of a job, or nil if there is none, or if the Redis user may not read it. held is the fencing token of
+// the job's lease as the caller has just read it, or 0.
+func Summarize(ctx context.Context, m *redlock.Manager, keys candidate.Keys, held uint64) (*Summary, error) {
+	r, err := Read(ctx, m, keys.LastRun)
+	if err == nil && r.Outcome == Running && r.Fence != held { // it may have begun since, and even ended
+		r, held, err = readWithHolder(ctx, m, keys)
+	}
 	if candidate.IsForbidden(err) {
 		return nil, nil
 	}
 	if err != nil || r == (LastRun{}) {
 		return nil, err
 	}
-	text, bad := r.result(held, time.Now())
-	return &Summary{r, text, bad}, nil
+	var c Control
+	if r.IsScheduled() {
+		if c, err = ReadControl(ctx, m, keys, r); err != nil && !candidate.IsForbidden(err) {
+			return nil, err
+		}
+	}
+	return summarize(r, c.Since(r.Since), held, time.Now()), nil
+}
+
+func readWithHolder(ctx context.Context, m *redlock.Manager, keys candidate.Keys) (r LastRun, held uint64, err error) {
+	h, err := candidate.Read(ctx, m, keys)
+	if err == nil {
+		r, err = Read(ctx, m, keys.LastRun)
+	}
+	return r, h.Epoch, err
+}
+
+func summarize(r LastRun, c Control, held uint64, now time.Time) *Summary {
+	s := &Summary{
+		LastRun: r, IsRunning: r.Outcome == Running && r.Fence == held, IsSuspended: c.Suspension.IsOn || r.Suspend, IsTriggered: r.Awaits(c),
+	}
+	if !s.IsSuspended && !r.Next.IsZero() {
+		s.NextRun = r.Next.Add(r.Offset)
+	}
+	if problem := s.problem(c, held, now); problem != "" {
+		s.Result, s.Bad = problem, true
+	} else {
+		s.Result = cmp.Or(string(r.Outcome), "waits for its first tick")
+	}
+	return s
 }
 
 const (
@@ -36,24 +72,36 @@ const (
 	tickLayout = "2006-01-02 15:04:05 -07:00"
 )
 
-// result describes the last run to people. held is the fencing token of the job's lease, or 0.
-func (r LastRun) result(held uint64, now time.Time) (text string, bad bool) {
-	switch isOverdue := !r.Next.IsZero() && now.Sub(r.Next) > r.Offset+overdueAfter; {
-	case r.Outcome == Running && r.Fence != held:
-		return "interrupted: its process died, stopped or lost the lease", true
-	case isOverdue && r.Outcome == Running:
-		return "overdue: the tick of " + r.Next.Format(tickLayout) + " waits for this run", true
-	case isOverdue && held != 0 && held != r.Fence:
-		return "overdue: the tick of " + r.Next.Format(tickLayout) + " waits for a holder of the lease that runs no job", true
+// problem says why the job is not running as it should, or returns "".
+func (s *Summary) problem(c Control, held uint64, now time.Time) string {
+	switch isOverdue := !s.NextRun.IsZero() && now.Sub(s.NextRun) > overdueAfter; {
+	case s.Outcome == Running && !s.IsRunning:
+		return "interrupted: its process died, stopped or lost the lease"
+	case isOverdue && s.IsRunning:
+		return "overdue: the tick of " + s.Next.Format(tickLayout) + " waits for this run"
+	case isOverdue && held != 0 && held != s.Fence:
+		return "overdue: the tick of " + s.Next.Format(tickLayout) + " waits for a holder of the lease that runs no job"
 	case isOverdue:
-		return "overdue: no replica has begun the tick of " + r.Next.Format(tickLayout), true
-	case r.LastMissed.After(r.Tick):
-		return "missed the tick of " + r.LastMissed.Format(tickLayout), true
-	case !r.RetryAt.IsZero():
-		return "failed, with a retry at " + r.RetryAt.Format(tickLayout) + ": " + r.Error, true
-	case r.Outcome == Failed:
-		return "failed: " + r.Error, true
+		return "overdue: no replica has begun the tick of " + s.Next.Format(tickLayout)
+	case s.IsTriggered && !s.IsRunning && now.Sub(c.TriggeredAt) > overdueAfter && now.Sub(s.End) > overdueAfter:
+		return "overdue: no replica has begun the run that was triggered at " + c.TriggeredAt.Format(tickLayout)
+	case s.LastMissed.After(s.Tick):
+		return "missed the tick of " + s.LastMissed.Format(tickLayout)
+	case !s.RetryAt.IsZero():
+		return "failed, with a retry at " + s.RetryAt.Format(tickLayout) + ": " + s.Error
+	case s.Outcome == Failed:
+		return "failed: " + s.Error
 	default:
-		return cmp.Or(string(r.Outcome), "waits for its first tick"), false
+		return ""
 	}
+}
+
+// History returns the terms of a job or an election, the oldest first. The reason of a run of package cronjob is its Outcome, or
+// Interrupted.
+func History(ctx context.Context, m *redlock.Manager, keys candidate.Keys) ([]redlock.Term, error) {
+	counter := keys.Epoch
+	if r, err := Read(ctx, m, keys.LastRun); err == nil && r.IsScheduled() {
+		counter = keys.Fence
+	}
+	return m.History(ctx, keys.Lease, counter)
 }

@@ -11,7 +11,7 @@ type Entry struct {
 	ID         string // the same on all nodes
 	Start, End int64  // in ms since 1970
 	Fence      uint64 // 0 if the node does not know it
-	Reason     string // letters and spaces; "" before the end
+	Reason     string // letters, digits and spaces; "" before the end
 	Identity   string
 }
 

@@ -16,10 +16,19 @@ type Standing struct {
 	Backing *Backing // of the lease that is acquired; may be nil
 	IsFirst bool     // the other store has never had a leader, so a Redis without any epoch needs no lock delay
 
+	// Result is what the history says of the term that is released, instead of a reason: letters, digits and spaces. It may be "".
+	Result string
+
 	Better    atomic.Int32 // better ranks that a node knows of; after an acquisition, only if they have refused it
 	Reserved  atomic.Bool  // the lease was reserved for this candidate
 	Requested atomic.Bool  // its holder has been asked to release it
 }
+
+// These Results are not stored.
+const (
+	NoRun     = "no run"    // the history drops the term
+	Forgotten = "forgotten" // the history is deleted: see end_entry in lib/history.lua
+)
 
 type standingKey struct{}
 

@@ -30,14 +30,14 @@ var (
 	Supersede = load("78e3306a88a4ca30a035a3d48597d1829e6a1984", "lib/lease", "lib/counter", "supersede")
 	Probe     = load("66fea77b90c752b4eba755ff6b0e66659b29a823", "lib/counter", "probe")
 	Store     = load("1003407d232472fc495c6d3d07ee06d4015fb46d", "lib/lease", "store")
-	History   = load("81220370d277afd45cae01d3fc7ff4454f71a069", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/history", "history")
+	History   = load("641c3c19f98b62d2a0b94cccc7c2dfc9ea12baf9", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/history", "history")
 	Uptime    = load("099cdf9db0352183fad52572e4628c34eed44970", "uptime")
 
 	RaiseCounter  = load("b7317554b04395bb06b4f22530fc66b3cc3419b6", "lib/counter", "raise_counter")
 	MissingRights = load("7e69c9b34cdfc4e99e85cba8950417e6e5a7494f", "missing_rights")
 
-	delayedAcquire = load("6ac1364f85eed5ee46917b1fb461531fd791b614", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_acquire")
-	delayedRelease = load("8c2bf8be25d2ed5ee23fbbdcca3a472a2368ed9b", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_release")
+	delayedAcquire = load("9f0470adf5f8dd96239a549fb77a29056fb522ec", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_acquire")
+	delayedRelease = load("2b41184f3a6a91657c53b051735d922328cf5b42", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_release")
 	delayedRead    = load("3e0072fe99a5f97371560dccfc9e49d349607cc6", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "delayed_read")
 )
 

@@ -148,7 +148,7 @@ func (s *survey) readElection(ctx context.Context, n scan.Name, kind scan.Kind) 
 	}
 	h, err := candidate.Read(ctx, s.cfg.Manager, keys)
 	if err == nil && kind&scan.Job != 0 {
-		e.LastRun, err = runs.Summarize(ctx, s.cfg.Manager, keys.LastRun, h.Epoch)
+		e.LastRun, err = runs.Summarize(ctx, s.cfg.Manager, keys, h.Epoch)
 	}
 	if e.Unknown = err != nil; e.Unknown || !h.Held() {
 		return e

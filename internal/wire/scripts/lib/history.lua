@@ -9,7 +9,7 @@ end
 -- Returns the fields of an entry; none for anything else.
 local function parse_entry(text)
   if type(text) ~= 'string' then return {} end
-  local id, start, epoch, ended, reason, identity = string.match(text, '^(%x+):(%d+):(%d+):(%d+):([%a ]*):(.*)$')
+  local id, start, epoch, ended, reason, identity = string.match(text, '^(%x+):(%d+):(%d+):(%d+):([%w ]*):(.*)$')
   return {id = id, start = start, epoch = epoch, ended = ended, reason = reason, identity = identity}
 end
 
@@ -55,14 +55,16 @@ local function begin_entry(entry, node, counter)
   push_entry(entry)
 end
 
--- Stores the entry of a term that has ended. One without a reason is that of a failed acquisition, and is removed.
+-- Stores the entry of a term that has ended. One without a reason is that of a failed acquisition, or has run nothing, and is removed.
 local function end_entry(entry)
   local latest = entry_at(0)
-  if latest.id == entry.id and entry.reason == '' then
+  if latest.id == entry.id and entry.reason == 'forgotten' then
+    redis.pcall('DEL', KEYS[5])
+  elseif latest.id == entry.id and entry.reason == '' then
     redis.pcall('LTRIM', KEYS[5], 1, -1)
   elseif latest.id == entry.id and latest.reason == '' then
     redis.pcall('LSET', KEYS[5], 0, format_entry(entry))
-  elseif not latest.id and entry.reason ~= '' then -- the term has outlived its history
+  elseif not latest.id and entry.reason ~= '' and entry.reason ~= 'forgotten' then -- the term has outlived its history
     push_entry(entry)
   end
 end

@@ -1,0 +1,115 @@
+package cronjob
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// Status is the state of a job. All replicas read the same one.
+type Status struct {
+	Running   bool
+	Suspended bool // by Suspend or by Job.Suspend
+	Triggered bool // Trigger was called, and that run has not begun
+
+	NextTick    time.Time // zero if the job is suspended, or its schedule has ended
+	LastTick    time.Time // that the last run has got; zero before the first
+	LastSuccess time.Time // the end of the last run that succeeded
+
+	// Problem tells people why the job is not running as scheduled, or why its last run has failed. It is "" if all is well.
+	Problem string
+
+	// Runs are the last runs, the oldest first: about 100, of the last 30 days. Without the history, it has only the last one.
+	Runs []Run
+}
+
+// Run is one call of a job's function. Its times are by the clock of its replica.
+type Run struct {
+	Fence    uint64
+	Identity string // of the replica
+	Start    time.Time
+	End      time.Time // zero while it runs, and if it is unknown
+	Result   Result
+	Error    string // of a failure; Redis keeps it for the last run only
+}
+
+// Result says how a Run has ended.
+type Result string
+
+const (
+	Running     Result = "running"
+	Succeeded   Result = "succeeded"
+	Failed      Result = "failed"
+	Interrupted Result = "interrupted" // its process died, stopped or lost the lease
+	Ended       Result = "ended"       // a command or another scheduler has run the job, and has stored no such result
+)
+
+// Status reads the state of a job from Redis. The Scheduler need not have the job, nor run. If no replica has stored the job yet,
+// the Status is empty. Config.OnChange tells when to read it again.
+func (s *Scheduler) Status(ctx context.Context, name string) (Status, error) {
+	status, err := s.readStatus(ctx, name)
+	if err != nil {
+		return Status{}, fmt.Errorf("cronjob: status of job %q: %w", name, err)
+	}
+	return status, nil
+}
+
+func (s *Scheduler) readStatus(ctx context.Context, name string) (Status, error) {
+	keys, err := candidate.NewKeys(s.cfg.Namespace, name)
+	if err != nil {
+		return Status{}, err
+	}
+	job, _ := s.job(name)
+	sum, err := runs.Summarize(ctx, s.cfg.Manager, keys, 0)
+	if err != nil || sum == nil || job.isAfter(sum.LastRun) {
+		return Status{Suspended: job.Suspend}, err
+	}
+	terms, err := s.cfg.Manager.History(ctx, keys.Lease, keys.Fence)
+	if err != nil && !candidate.IsForbidden(err) {
+		return Status{}, err
+	}
+	status := Status{
+		Running: sum.IsRunning, Suspended: sum.IsSuspended || job.Suspend, Triggered: sum.IsTriggered,
+		LastTick: sum.Tick, LastSuccess: sum.LastSuccess, Runs: runsOf(sum, terms),
+	}
+	if !status.Suspended {
+		status.NextTick = sum.Next
+	}
+	if sum.Bad {
+		status.Problem = sum.Result
+	}
+	return status, nil
+}
+
+// runsOf returns the earlier runs of the history, and the last one, of which its own key knows more.
+func runsOf(last *runs.Summary, terms []redlock.Term) (all []Run) {
+	if last.Outcome == "" {
+		return nil
+	}
+	for _, t := range terms {
+		if t.Epoch < last.Fence && !t.Start.Before(last.Since) {
+			all = append(all, Run{Fence: t.Epoch, Identity: t.Identity, Start: t.Start, End: t.End, Result: resultOf(t.Reason)})
+		}
+	}
+	r := Run{Fence: last.Fence, Identity: last.Identity, Start: last.Start, End: last.End, Result: Result(last.Outcome), Error: last.Error}
+	if r.Result == Running && !last.IsRunning {
+		r.Result = Interrupted
+	}
+	return append(all, r)
+}
+
+func resultOf(reason redlock.EndReason) Result {
+	switch {
+	case reason == redlock.EndExpired || reason == redlock.EndGone:
+		return Interrupted
+	case slices.Contains([]Result{Succeeded, Failed, Interrupted}, Result(reason)):
+		return Result(reason)
+	default:
+		return Ended
+	}
+}
