@@ -1,0 +1,297 @@
+package cronjob
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+)
+
+// suspenders are the two ways to suspend a job.
+var suspenders = map[string]func(w *world, job *Job, suspend bool, replicas ...*replica){
+	"by request": func(w *world, _ *Job, suspend bool, replicas ...*replica) {
+		if operator := w.start(0).scheduler; suspend {
+			w.must(operator.Suspend)
+		} else {
+			w.must(operator.Resume)
+		}
+	},
+	"by field": func(w *world, job *Job, suspend bool, replicas ...*replica) {
+		job.Suspend = suspend
+		setOn(w.t, *job, replicas...)
+		time.Sleep(100 * time.Millisecond)
+	},
+}
+
+func TestSuspendedTicksAreSkippedAndNotMissed(t *testing.T) {
+	for name, suspend := range suspenders {
+		t.Run(name, func(t *testing.T) {
+			inBothModes(t, func(t *testing.T, w *world) {
+				job := w.job(Every(time.Hour), 10*time.Minute)
+				a, b := w.start(0, job), w.start(time.Second, job)
+				w.sleepUntil(65 * time.Minute)
+				suspend(w, &job, true, a, b) // during a run
+				if s := a.status(t); !s.Running || !s.Suspended || !s.NextTick.IsZero() {
+					t.Errorf("the status is %+v", s)
+				}
+				w.sleepUntil(200 * time.Minute)
+				if s := b.status(t); !s.Suspended || s.Problem != "" || s.Runs[0].Result != Succeeded {
+					t.Errorf("the status is %+v", s)
+				}
+				if a.metric("suspended") != 1 || a.metric("overdue_seconds") != 0 {
+					t.Error("the metrics do not show a suspended job")
+				}
+				suspend(w, &job, false, a, b)
+				if s := a.status(t); s.Suspended || !s.NextTick.Equal(w.midnight.Add(4*time.Hour)) || a.metric("suspended") != 0 {
+					t.Errorf("after the suspension the status is %+v", s)
+				}
+				w.sleepUntil(255 * time.Minute)
+				if w.wantRuns(time.Hour, 1, 4); w.hasLogged("error") || a.metric("missed_total")+b.metric("missed_total") != 0 {
+					t.Errorf("ticks count as missed, or an error is logged: %s", &w.log)
+				}
+			})
+		})
+	}
+}
+
+func TestSuspensionOutlivesAllReplicas(t *testing.T) {
+	for name, suspend := range suspenders {
+		t.Run(name, func(t *testing.T) {
+			inBothModes(t, func(t *testing.T, w *world) {
+				job := w.job(Every(time.Hour), 0)
+				r := w.start(0, job)
+				suspend(w, &job, true, r)
+				r.stop()
+				w.sleepUntil(130 * time.Minute)
+				r = w.start(0, job)
+				w.sleepUntil(140 * time.Minute)
+				r.stop()
+				w.sleepUntil(250 * time.Minute)
+				suspend(w, &job, false)
+				w.start(0, job)
+				w.sleepUntil(310 * time.Minute)
+				if w.wantRuns(time.Hour, 5); w.hasLogged("error") {
+					t.Errorf("an error is logged: %s", &w.log)
+				}
+			})
+		})
+	}
+}
+
+func TestReplicaThatHasNotSeenTheSuspensionYetRunsNothing(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(hourly, 0)
+		a := w.start(0, job)
+		w.start(time.Second, job)
+		time.Sleep(time.Minute)
+		suspenders["by field"](w, &job, true, a)
+		w.sleepUntil(130 * time.Minute)
+		if w.wantRuns(time.Hour); w.hasLogged("error") {
+			t.Errorf("an error is logged: %s", &w.log)
+		}
+	})
+}
+
+func TestSuspensionOutlivesALossOfData(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		r := w.start(0, w.job(hourly, 0))
+		w.must(r.scheduler.Suspend)
+		for _, s := range w.servers {
+			s.FlushAll()
+		}
+		w.sleepUntil(70 * time.Minute)
+		r.stop()
+		r = w.start(0, w.job(hourly, 0))
+		w.sleepUntil(130 * time.Minute)
+		w.must(r.scheduler.Resume)
+		w.sleepUntil(190 * time.Minute)
+		w.wantRuns(time.Hour, 3)
+	})
+}
+
+func TestRepeatedRequestWakesNobody(t *testing.T) { // a reconciler would wake itself for ever
+	inBothModes(t, func(t *testing.T, w *world) {
+		r := w.start(0, w.job(hourly, 0))
+		for _, request := range []func(context.Context, string) error{r.scheduler.Suspend, r.scheduler.Resume} {
+			before := r.changes.Load()
+			w.must(request)
+			after := r.changes.Load()
+			if w.must(request); after == before || r.changes.Load() != after {
+				t.Errorf("calls of OnChange: %d, %d and %d", before, after, r.changes.Load())
+			}
+		}
+	})
+}
+
+func TestTriggeredRunBeginsAtOnceAndMovesNoTick(t *testing.T) {
+	for _, ahead := range []time.Duration{0, -20 * time.Second, 20 * time.Second} {
+		t.Run(fmt.Sprint("replicas ahead by ", ahead), func(t *testing.T) {
+			inBothModes(t, func(t *testing.T, w *world) {
+				job := w.job(Every(time.Hour), 0)
+				a, _, operator := w.start(ahead, job), w.start(ahead, job), w.start(0)
+				w.sleepUntil(20 * time.Minute)
+				next := a.status(t).NextTick
+				for want := 1; want <= 3; want++ {
+					w.must(operator.scheduler.Trigger)
+					if s := a.status(t); len(s.Runs) != want || s.Triggered || !s.NextTick.Equal(next) {
+						t.Fatalf("100 ms after trigger %d the status is %+v", want, s)
+					}
+				}
+				w.sleepUntil(61 * time.Minute)
+				if s := a.status(t); len(s.Runs) != 4 || !s.LastTick.Equal(next) {
+					t.Errorf("after the tick the status is %+v", s)
+				}
+			})
+		})
+	}
+}
+
+func TestTriggersWaitForTheRunInProgressAndGiveOneRun(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(hourly, 10*time.Minute)
+		a, b := w.start(0, job), w.start(time.Second, job)
+		for _, at := range []time.Duration{62, 65} {
+			w.sleepUntil(at * time.Minute)
+			w.must(a.scheduler.Trigger)
+		}
+		if s := b.status(t); !s.Triggered || s.Problem != "" {
+			t.Errorf("the status is %+v", s)
+		}
+		w.sleepUntil(115 * time.Minute)
+		w.must(b.scheduler.Trigger) // the tick waits for this one
+		w.sleepUntil(150 * time.Minute)
+		w.wantRuns(time.Minute, 60, 65, 115, 120)
+		if runs := a.status(t).Runs; runs[1].Start.Before(runs[0].End) || runs[3].Start.Before(runs[2].End) {
+			t.Errorf("runs overlap: %+v", runs)
+		}
+	})
+}
+
+func TestTriggeredRunOfASuspendedJobIsTakenOverAndRetried(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(Every(time.Hour), time.Minute)
+		job.Suspend, job.Retries = true, 1
+		work := job.Run
+		job.Run = func(ctx context.Context, tick time.Time, fence uint64) error {
+			return errors.Join(work(ctx, tick, fence), errors.New("no"))
+		}
+		first := w.start(0, job)
+		w.sleepUntil(20 * time.Minute)
+		w.must(first.scheduler.Trigger)
+		second := w.start(0, job)
+		first.crash()
+		w.sleepUntil(30 * time.Minute)
+		job.Suspend = false
+		setOn(t, job, second)
+		w.sleepUntil(60*time.Minute + time.Second)
+		w.wantRuns(time.Minute, 20, 20, 20, 60)
+	})
+}
+
+func TestTriggerWaitsForAReplicaAndForRedis(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		r, operator := w.start(0, w.job(hourly, 0)), w.start(0)
+		r.each((*bubble.Link).Cut)
+		w.sleepUntil(10 * time.Minute)
+		w.must(operator.scheduler.Trigger)
+		w.sleepUntil(20 * time.Minute)
+		if problem := operator.status(t).Problem; !strings.Contains(problem, "no replica has begun the run that was triggered") {
+			t.Errorf("the problem is %q", problem)
+		}
+		if r.metric("blocked") != 0 || w.hasLogged("error") {
+			t.Errorf("an outage between two ticks blocks the job: %s", &w.log)
+		}
+		r.each((*bubble.Link).Mend)
+		time.Sleep(15 * time.Second)
+		w.wantRuns(time.Minute, 10)
+	})
+}
+
+func TestRequestsToAFormerJobDoNotCount(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(hourly, 0)
+		r := w.start(0, job)
+		w.sleepUntil(61 * time.Minute)
+		r.scheduler.Remove("job")
+		w.must(r.scheduler.Suspend)
+		w.must(r.scheduler.Trigger)
+		job.Since = time.Now()
+		setOn(t, job, r)
+		time.Sleep(time.Second)
+		if s := r.status(t); s.Suspended || s.Triggered || len(s.Runs) != 0 {
+			t.Errorf("the status is %+v", s)
+		}
+		w.sleepUntil(121 * time.Minute)
+		w.must(r.scheduler.Suspend)
+		w.sleepUntil(181 * time.Minute)
+		if w.wantRuns(time.Hour, 1, 2); len(r.status(t).Runs) != 1 {
+			t.Errorf("the runs are %+v", r.status(t).Runs)
+		}
+	})
+}
+
+func TestRequestToAnUnknownJobIsRefused(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		s := w.start(0).scheduler
+		for _, request := range []func(context.Context, string) error{s.Suspend, s.Resume, s.Trigger} {
+			if err := request(t.Context(), "jbo"); !errors.Is(err, errUnknownJob) || !strings.Contains(err.Error(), `"jbo"`) {
+				t.Errorf("the error is %v", err)
+			}
+		}
+		if err := s.Forget(t.Context(), "jbo"); err != nil || len(w.servers[0].Keys()) != 0 {
+			t.Errorf("Forget returns %v, and Redis has the keys %v", err, w.servers[0].Keys())
+		}
+	})
+}
+
+func TestForgottenJobLeavesOnlyWhatKeepsItsTokensGrowing(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(hourly, 10*time.Minute)
+		a, b := w.start(0, job), w.start(time.Second, job)
+		w.sleepUntil(65 * time.Minute)
+		w.must(a.scheduler.Suspend)
+		for _, r := range []*replica{a, b} {
+			if err := r.scheduler.Forget(t.Context(), "job"); !errors.Is(err, ErrRunning) {
+				t.Errorf("during a run the error is %v", err)
+			}
+		}
+		w.sleepUntil(75 * time.Minute)
+		if s := a.status(t); s.Runs[0].Result != Succeeded {
+			t.Errorf("the run has not ended normally: %+v", s)
+		}
+		w.must(a.scheduler.Forget)
+		w.must(b.scheduler.Forget)
+		time.Sleep(time.Second)
+		for _, server := range w.servers {
+			if keys := server.Keys(); !slices.Equal(keys, []string{"{/job}:fence", "{/job}:term"}) {
+				t.Errorf("these keys are left: %v", keys)
+			}
+		}
+		a.stop()
+		b.stop()
+		w.sleepUntil(150 * time.Minute)
+		r := w.start(0, job)
+		w.sleepUntil(180*time.Minute + time.Second)
+		if w.wantRuns(time.Hour, 1, 3); len(r.status(t).Runs) != 1 || w.hasLogged("error") {
+			t.Errorf("the job has a past: %+v\n%s", r.status(t), &w.log)
+		}
+	})
+}
+
+func TestLastReplicaToForgetAJobRemovesWhatItHasStoredAgain(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		a, b := w.start(0, w.job(hourly, 0)), w.start(0, w.job(hourly, 0))
+		w.sleepUntil(65 * time.Minute)
+		w.must(a.scheduler.Forget)
+		w.must(b.scheduler.Forget)
+		time.Sleep(time.Second)
+		if w.wantRuns(time.Hour, 1); len(w.servers[0].Keys()) != 2 {
+			t.Errorf("these keys are left: %v", w.servers[0].Keys())
+		}
+	})
+}
