@@ -23,53 +23,64 @@ func endOutage(p *redistest.Proxy) {
 	p.Release(redistest.ToServer | redistest.ToClient)
 }
 
-func TestOperatorThatAloneLosesTheAPIServerIsReplaced(t *testing.T) {
+// outage is a leader that reaches the API server through a proxy, and the way in which that proxy will fail.
+type outage struct {
+	leader     pod
+	kubeconfig string // leads through the proxy
+	proxy      *redistest.Proxy
+	fail       func(*redistest.Proxy)
+}
+
+// withLeaderBeforeOutage runs test for each way to lose the API server, with a Lease and with Redis.
+func withLeaderBeforeOutage(t *testing.T, test func(*testing.T, *world, lockKind, outage)) {
 	t.Parallel()
-	for name, begin := range outages {
+	for name, fail := range outages {
 		t.Run(name, func(t *testing.T) {
 			besideLease(t, full, func(t *testing.T, w *world, by lockKind) {
 				proxy, path := proxied(t)
 				leader := w.startPod(by, through(path))
 				leader.await("leading")
-				next := w.startPod(by).awaitReady()
-
-				at := now()
-				begin(proxy)
-				began := next.await("leading").At
-				checkWithin(t, "replaced", at, began, map[lockKind]time.Duration{byLease: patience, byRedis: 20 * time.Second}[by])
-				if exit := leader.awaitExit(); exit.Error == "" || by == byRedis && leader.await("stopped leading").At > began {
-					t.Errorf("the leader ends with %q, or its work after the next has begun", exit.Error)
-				}
+				test(t, w, by, outage{leader: leader, kubeconfig: path, proxy: proxy, fail: fail})
 			})
 		})
 	}
 }
 
-func TestOutageOfTheAPIServerThatAllShareEndsOnlyTheLeaderOfALease(t *testing.T) {
-	t.Parallel()
-	for name, begin := range outages {
-		t.Run(name, func(t *testing.T) {
-			besideLease(t, full, func(t *testing.T, w *world, by lockKind) {
-				proxy, path := proxied(t)
-				leader := w.startPod(by, through(path))
-				leader.await("leading")
-				follower := w.startPod(by, through(path)).awaitReady()
+func (o outage) begin() (at int64) {
+	at = now()
+	o.fail(o.proxy)
+	return at
+}
 
-				at := now()
-				begin(proxy)
-				if by == byLease {
-					checkWithin(t, "the leader exits", at, leader.await("returned").At, patience)
-					return
-				}
-				time.Sleep(20 * time.Second) // in which a leader is replaced that is alone with it
-				endOutage(proxy)
-				time.Sleep(12 * time.Second) // longer than a follower waits before it asks for the lease
-				if leader.has("cancelled") || follower.has("leading") || follower.has("returned") || w.holder().Unable {
-					t.Error("the outage has moved the leader, ended a process, or left the leader unable to work")
-				}
-			})
-		})
-	}
+func TestOperatorThatAloneLosesTheAPIServerIsReplaced(t *testing.T) {
+	withLeaderBeforeOutage(t, func(t *testing.T, w *world, by lockKind, o outage) {
+		next := w.startPod(by).awaitReady()
+
+		at := o.begin()
+		began := next.await("leading").At
+		checkWithin(t, "replaced", at, began, map[lockKind]time.Duration{byLease: patience, byRedis: 20 * time.Second}[by])
+		if exit := o.leader.awaitExit(); exit.Error == "" || by == byRedis && o.leader.await("stopped leading").At > began {
+			t.Errorf("the leader ends with %q, or its work after the next has begun", exit.Error)
+		}
+	})
+}
+
+func TestOutageOfTheAPIServerThatAllShareEndsOnlyTheLeaderOfALease(t *testing.T) {
+	withLeaderBeforeOutage(t, func(t *testing.T, w *world, by lockKind, o outage) {
+		follower := w.startPod(by, through(o.kubeconfig)).awaitReady()
+
+		at := o.begin()
+		if by == byLease {
+			checkWithin(t, "the leader exits", at, o.leader.await("returned").At, patience)
+			return
+		}
+		time.Sleep(20 * time.Second) // in which a leader is replaced that is alone with it
+		endOutage(o.proxy)
+		time.Sleep(12 * time.Second) // longer than a follower waits before it asks for the lease
+		if o.leader.has("cancelled") || follower.has("leading") || follower.has("returned") || w.holder().Unable {
+			t.Error("the outage has moved the leader, ended a process, or left the leader unable to work")
+		}
+	})
 }
 
 func TestOperatorWithRefusedCredentialsLeavesTheLeadToAnother(t *testing.T) {
