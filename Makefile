@@ -188,10 +188,6 @@ demo: ## replicas compete on an embedded Redis, the leader is stopped, then kill
 demo-redis: redis-server ## the same on one real redis-server, then on three (Redlock)
 	hack/demo-redis.sh
 
-.PHONY: demo-cron
-demo-cron: ## singleton cron jobs, a takeover, and a stale writer that a database refuses
-	$(GO) -C examples/cron run .
-
 .PHONY: demo-shards
 demo-shards: ## replicas share the objects of a controller, one is killed, another joins
 	$(GO) run ./examples/sharded-controller

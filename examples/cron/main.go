@@ -1,97 +1,59 @@
-// Command cron shows singleton cron jobs under Redis leases: gocron schedulers of which one is elected, schedulers that take a
-// lease for every run, and a plain ticker. What the jobs write is fenced by a condition in a database, which refuses a
-// writer that has been paused while another took over.
+// Command cron is a singleton cron controller: however many replicas run, each tick of a Task runs on one of them.
 package main
 
 import (
-	"context"
-	"errors"
 	"flag"
-	"fmt"
+	"log/slog"
 	"os"
-	"os/signal"
-	"path/filepath"
-	"strings"
-	"syscall"
 	"time"
 
-	"github.com/google/uuid"
+	"github.com/go-logr/logr"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/metrics"
 
 	"github.com/ndyakov/go-redlock/connect"
-	"github.com/ndyakov/go-redlock/internal/memredis"
+	"github.com/ndyakov/go-redlock/cronjob"
 )
 
-const usage = `Singleton cron jobs under Redis leases.
-
-  go -C examples/cron run .
-      Shows on an embedded Redis and a temporary SQLite database how jobs run on one scheduler at a time, how another
-      takes over, and how the database refuses a stale writer. Exits with 0 if all of that happened, within a minute.
-
-  go -C examples/cron run . --redis localhost:6379
-      The same on a Redis of yours, under keys of its own, which are removed. REDIS_USERNAME and REDIS_PASSWORD are the
-      credentials, if any are needed.
-
-Flags:
-`
-
 func main() {
-	exitAsReplica()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	switch err := run(ctx, os.Args[1:]); {
-	case errors.Is(err, flag.ErrHelp):
-	case err != nil:
-		fmt.Fprintln(os.Stderr, "cron:", err)
+	slog.SetDefault(slog.New(slog.NewJSONHandler(os.Stderr, nil)))
+	ctrl.SetLogger(logr.FromSlogHandler(slog.Default().Handler()))
+	if err := run(); err != nil {
+		slog.Error("Exiting", "err", err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, args []string) (err error) {
-	f := flag.NewFlagSet("cron", flag.ContinueOnError)
-	addr := f.String("redis", "", "`address` of Redis (default: an embedded one)")
-	f.Usage = func() { fmt.Fprint(f.Output(), usage); f.PrintDefaults() }
-	if err := f.Parse(args); err != nil {
+func run() error {
+	var redis connect.Config
+	options := ctrl.Options{Scheme: newScheme()}
+	jobs := cronjob.Config{Namespace: "tasks", Registerer: metrics.Registry}
+	redis.BindFlags(flag.CommandLine, "redis")
+	flag.StringVar(&options.HealthProbeBindAddress, "health-probe-bind-address", "0", "the `address` of /healthz, or 0 for none")
+	flag.StringVar(&options.Metrics.BindAddress, "metrics-bind-address", "0", "the `address` of /metrics, or 0 for none")
+	flag.DurationVar(&jobs.LeaseDuration, "lease-duration", 30*time.Second, "the time until the run of a dead replica is taken over")
+	flag.Parse()
+	if err := redis.ReadEnvironment(); err != nil {
 		return err
-	}
-	if f.NArg() > 0 {
-		return fmt.Errorf("unexpected argument %q: there are flags only", f.Arg(0))
-	}
-	if strings.Contains(*addr, ",") {
-		return errors.New("--redis has a comma: give one address")
 	}
 
-	options := connect.Config{Addresses: []string{*addr}, User: os.Getenv("REDIS_USERNAME"), Password: os.Getenv("REDIS_PASSWORD")}
-	if *addr == "" {
-		server, err := memredis.Listen()
-		if err != nil {
-			return err
-		}
-		defer server.Close()
-		options = connect.Config{Addresses: []string{server.Addr()}}
-	}
-	dir, err := os.MkdirTemp("", "cron")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	store, err := openStore(filepath.Join(dir, "jobs.db"))
-	if err != nil {
-		return err
-	}
-	defer store.db.Close()
-
-	conn, err := connect.Open(options)
+	conn, err := connect.Open(redis)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	admin := conn.Nodes[0].Client
-	if err := admin.Ping(ctx).Err(); err != nil {
-		return fmt.Errorf("no Redis answers at %s: %w", conn, err)
+	jobs.Manager = conn.Manager
+
+	cluster, err := ctrl.GetConfig()
+	if err != nil {
+		return err
 	}
-	d := &demo{redis: options, admin: admin, store: store, namespace: "example-cron-" + uuid.NewString()[:8], start: time.Now()}
-	defer func() { err = errors.Join(err, d.clear()) }()
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	return d.run(ctx)
+	mgr, err := ctrl.NewManager(cluster, options)
+	if err != nil {
+		return err
+	}
+	if err := addController(mgr, jobs); err != nil {
+		return err
+	}
+	return mgr.Start(ctrl.SetupSignalHandler())
 }
