@@ -1,0 +1,139 @@
+//go:build envtest
+
+package envtest
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ndyakov/go-redlock/cronjob"
+)
+
+// judge compares the runs of a Task that has stopped ticking with its schedules, its status, and the history in Redis.
+func (k *task) judge() {
+	k.c.t.Helper()
+	k.await("agrees with its last run", func(s taskStatus) bool {
+		runs := k.runs()
+		last := runs[len(runs)-1]
+		return !s.Active && !last.end.IsZero() && s.LastScheduleTime.Equal(last.tick) &&
+			!s.LastSuccessfulTime.Before(last.end.Truncate(time.Second)) && s.LastSuccessfulTime.Sub(last.end) < tickEvery/2
+	})
+	k.checkOrder()
+	completed := k.completed()
+	k.checkTicks(completed)
+	k.c.t.Logf("%s: %d runs have completed, of %d", k.job, len(completed), len(k.runs()))
+}
+
+// checkOrder checks that runs do not overlap and that fences grow, also from a former Task with this name.
+func (k *task) checkOrder() {
+	runs := k.c.runsOf(k.job)
+	for i, r := range runs[1:] {
+		before := runs[i]
+		end := cmp.Or(before.end, before.by.killed)
+		if end.IsZero() || r.begin.Before(end) || r.fence <= before.fence {
+			k.c.t.Errorf("%s: %v follows %v", k.job, r, before)
+		}
+	}
+}
+
+// completed returns the runs that have succeeded, and checks that Redis and the processes agree on them. Only a kill may interrupt
+// a run, and it can fall between the end of the work and its record.
+func (k *task) completed() (completed []cronRun) {
+	results := make(map[uint64]cronjob.Result)
+	for _, r := range k.history() {
+		results[r.Fence] = r.Result
+	}
+	for _, r := range k.runs() {
+		switch result := results[r.fence]; {
+		case result == cronjob.Succeeded && !r.end.IsZero():
+			completed = append(completed, r)
+		case result != cronjob.Interrupted || r.by.killed.IsZero():
+			k.c.t.Errorf("%s: Redis has the result %q for %v", k.job, result, r)
+		}
+		delete(results, r.fence)
+	}
+	for fence, result := range results {
+		if result != cronjob.Interrupted { // killed before its first line
+			k.c.t.Errorf("%s: Redis has the result %q for fence %d, under which this Task has not run", k.job, result, fence)
+		}
+	}
+	return completed
+}
+
+// checkTicks checks that each due tick and each trigger has completed once, and nothing else.
+func (k *task) checkTicks(completed []cronRun) {
+	count := make(map[int64]int)
+	for _, r := range completed {
+		count[r.tick.UnixNano()]++
+	}
+	check := func(tick time.Time, least, most int) {
+		if n := count[tick.UnixNano()]; n < least || n > most {
+			k.c.t.Errorf("%s: %v has completed %d times, want %d to %d", k.job, tick, n, least, most)
+		}
+		delete(count, tick.UnixNano())
+	}
+	for _, tick := range k.triggers {
+		check(tick, 1, 1)
+	}
+	for second := k.changes[0].from.Truncate(time.Second); second.Before(time.Now()); second = second.Add(time.Second) {
+		least, most := k.dueAt(second)
+		check(second, least, most)
+	}
+	if len(count) > 0 {
+		k.c.t.Errorf("%s has runs that nobody has asked for: %v", k.job, completed)
+	}
+}
+
+// dueAt returns how many runs a second must have, and may have. While a change is on its way, either schedule may apply.
+func (k *task) dueAt(second time.Time) (least, most int) {
+	possible := []phase{noTicks}
+	for _, c := range k.changes {
+		if second.After(c.to) {
+			possible = []phase{c.phase}
+		} else if second.After(c.from.Add(-time.Second)) {
+			possible = append(possible, c.phase)
+		}
+	}
+	least = 1
+	for _, p := range possible {
+		if p.has(second) {
+			most = 1
+		} else {
+			least = 0
+		}
+	}
+	return least, most
+}
+
+// checkLogs checks that no replica has missed a tick, failed a run, or failed to reconcile.
+func (c *cronCluster) checkLogs() {
+	for _, r := range c.replicas {
+		for _, line := range r.lines() {
+			if line.Level == "ERROR" && !strings.Contains(line.Err, "context canceled") { // by SIGTERM
+				c.t.Errorf("replica %d has logged %+v", r.Pid(), line)
+			}
+		}
+	}
+}
+
+// checkQuiet checks that the replicas stop reconciling when nothing happens: they neither overwrite each other's status nor retry.
+func (c *cronCluster) checkQuiet() {
+	c.t.Helper()
+	reconciles := func() (counters []string) {
+		for _, r := range c.alive() {
+			for line := range strings.Lines(fetch(r.metrics, "/metrics")) {
+				if strings.HasPrefix(line, "controller_runtime_reconcile_total") {
+					counters = append(counters, line)
+				}
+			}
+		}
+		return counters
+	}
+	eventually(c.t, "no replica reconciles for two seconds", func() bool {
+		before := reconciles()
+		time.Sleep(2 * time.Second)
+		return len(before) > 0 && slices.Equal(before, reconciles())
+	})
+}

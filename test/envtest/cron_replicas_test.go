@@ -1,0 +1,188 @@
+//go:build envtest
+
+package envtest
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/ndyakov/go-redlock/connect"
+	"github.com/ndyakov/go-redlock/cronjob"
+	child "github.com/ndyakov/go-redlock/internal/testkit/process"
+	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+)
+
+const cronExample = "../../examples/cron"
+
+// cronCluster is examples/cron, installed from its manifests, with a Redis and the replicas that have been started so far.
+type cronCluster struct {
+	t                  *testing.T
+	api                client.Client
+	namespace          string
+	binary, kubeconfig string
+	redis              *redistest.Server
+	admin              *cronjob.Scheduler // has no jobs, like the command
+	replicas           []*cronReplica
+}
+
+func newCronCluster(t *testing.T) *cronCluster {
+	t.Helper()
+	c := &cronCluster{t: t, binary: filepath.Join(t.TempDir(), "cron"), redis: redistest.Start(t, redistest.WithArgs("--appendonly", "yes"))}
+	if out, err := exec.Command(goCommand(), "-C", cronExample, "build", "-race", "-o", c.binary).CombinedOutput(); err != nil {
+		t.Fatalf("building the controller: %v\n%s", err, out)
+	}
+	c.api, c.namespace = newNamespace(t)
+	for _, obj := range slices.Concat(c.read("deploy/crd.yaml"), c.read("deploy/rbac.yaml")) {
+		c.must(client.IgnoreAlreadyExists(c.api.Create(t.Context(), obj)))
+	}
+	eventually(t, "the API server accepts the sample", func() bool {
+		return c.api.Create(t.Context(), c.sample(), client.DryRunAll) == nil
+	})
+	c.kubeconfig = kubeconfigAs(t, func(user *clientcmdapi.AuthInfo) { user.Impersonate = "system:serviceaccount:default:task-controller" })
+
+	conn, err := connect.To(c.redis.Addr())
+	c.must(err)
+	t.Cleanup(func() { _ = conn.Close() })
+	c.admin, err = cronjob.New(cronjob.Config{Manager: conn.Manager, Namespace: "tasks"})
+	c.must(err)
+	return c
+}
+
+func (c *cronCluster) must(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *cronCluster) read(file string) manifests {
+	c.t.Helper()
+	data, err := os.ReadFile(filepath.Join(cronExample, file))
+	c.must(err)
+	return decode(c.t, data)
+}
+
+// cronReplica is a process of the example.
+type cronReplica struct {
+	*child.Process
+	c            *cronCluster
+	log, metrics string    // a file, and an address
+	killed       time.Time // zero unless it got SIGKILL
+}
+
+// start starts a replica, and waits until it reconciles.
+func (c *cronCluster) start(flags ...string) *cronReplica {
+	c.t.Helper()
+	r := &cronReplica{c: c, log: filepath.Join(c.t.TempDir(), "log"), metrics: reservePort(c.t)}
+	log, err := os.Create(r.log)
+	c.must(err)
+	defer log.Close()
+	probes := reservePort(c.t)
+	cmd := exec.Command(c.binary, append(flags, "--kubeconfig", c.kubeconfig, "--redis", c.redis.Addr(),
+		"--health-probe-bind-address", probes, "--metrics-bind-address", r.metrics)...)
+	cmd.Stderr = log
+	r.Process, err = child.Start(cmd)
+	c.must(err)
+	c.replicas = append(c.replicas, r)
+	c.t.Cleanup(func() {
+		if r.Kill(); races(r.output()) > 0 {
+			c.t.Errorf("replica %d has a data race", r.Pid())
+		}
+		if c.t.Failed() {
+			c.t.Logf("replica %d wrote:\n%s", r.Pid(), r.output())
+		}
+	})
+	eventually(c.t, "a replica is alive, and reconciles", func() bool {
+		return fetch(probes, "/healthz/jobs") != "" && strings.Contains(r.output(), "Starting workers")
+	})
+	return r
+}
+
+func (r *cronReplica) kill() {
+	r.Kill()
+	r.killed = time.Now()
+}
+
+// terminate sends SIGTERM, and waits for a clean exit.
+func (r *cronReplica) terminate() {
+	r.c.t.Helper()
+	r.c.must(r.Signal(syscall.SIGTERM))
+	eventually(r.c.t, "a replica exits", r.hasExited)
+	r.c.must(r.Err())
+}
+
+func (r *cronReplica) hasExited() bool {
+	select {
+	case <-r.Exited():
+		return true
+	default:
+		return false
+	}
+}
+
+func (c *cronCluster) alive() []*cronReplica {
+	return slices.DeleteFunc(slices.Clone(c.replicas), (*cronReplica).hasExited)
+}
+
+func (r *cronReplica) output() string {
+	r.c.t.Helper()
+	text, err := os.ReadFile(r.log)
+	r.c.must(err)
+	return string(text)
+}
+
+// cronLine is a line of a replica's log.
+type cronLine struct {
+	Time, Tick           time.Time
+	Level, Msg, Job, Err string
+	Fence                uint64
+}
+
+func (r *cronReplica) lines() (all []cronLine) {
+	for text := range strings.Lines(r.output()) {
+		var line cronLine
+		if json.Unmarshal([]byte(text), &line) == nil { // the last one may be incomplete
+			all = append(all, line)
+		}
+	}
+	return all
+}
+
+// cronRun is a run as its own process has logged it, whatever Redis says.
+type cronRun struct {
+	by               *cronReplica
+	fence            uint64
+	tick, begin, end time.Time // end is zero unless the work is done
+}
+
+func (r cronRun) String() string {
+	const clock = "15:04:05.000"
+	return fmt.Sprintf("{tick %s, fence %d, on %d from %s to %s}", r.tick.Format(clock), r.fence, r.by.Pid(), r.begin.Format(clock), r.end.Format(clock))
+}
+
+// runsOf returns the runs of a job on all replicas, in the order in which they began.
+func (c *cronCluster) runsOf(job string) (runs []cronRun) {
+	for _, r := range c.replicas {
+		for _, line := range r.lines() {
+			switch {
+			case line.Job == job && line.Msg == "Work begins":
+				runs = append(runs, cronRun{by: r, fence: line.Fence, tick: line.Tick, begin: line.Time})
+			case line.Job == job && line.Msg == "Work is done":
+				runs[slices.IndexFunc(runs, func(run cronRun) bool { return run.by == r && run.fence == line.Fence })].end = line.Time
+			}
+		}
+	}
+	slices.SortFunc(runs, func(a, b cronRun) int { return a.begin.Compare(b.begin) })
+	return runs
+}

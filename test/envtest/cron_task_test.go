@@ -1,0 +1,168 @@
+//go:build envtest
+
+package envtest
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/ndyakov/go-redlock/cronjob"
+)
+
+// tickEvery is the interval of all Tasks. A tick is missed only if a busy machine delays it for that long.
+const tickEvery = 5 * time.Second
+
+// phase is the second within tickEvery at which a Task ticks.
+type phase int
+
+const noTicks phase = -1
+
+func (p phase) schedule() string { return fmt.Sprintf("%d-59/%v * * * * *", p, tickEvery.Seconds()) }
+
+func (p phase) has(t time.Time) bool { return phase(t.Unix()%int64(tickEvery.Seconds())) == p }
+
+// change gives a Task other ticks. It reaches the replicas between from and to.
+type change struct {
+	from, to time.Time
+	phase    phase
+}
+
+// task is one resource from its creation to its deletion, with what the test has done to it.
+type task struct {
+	c        *cronCluster
+	object   *unstructured.Unstructured
+	job      string
+	changes  []change
+	triggers []time.Time // the ticks of triggered runs
+}
+
+type taskSpec map[string]any
+
+type taskStatus struct {
+	ObservedGeneration                                     int64
+	Active, Suspended                                      bool
+	LastScheduleTime, LastSuccessfulTime, NextScheduleTime time.Time
+	Problem                                                string
+}
+
+func (c *cronCluster) sample() *unstructured.Unstructured {
+	sample := c.read("sample.yaml")[0]
+	sample.SetNamespace(c.namespace)
+	return sample
+}
+
+func (c *cronCluster) create(name string, p phase, spec taskSpec) *task {
+	c.t.Helper()
+	k := &task{c: c, object: c.sample(), job: c.namespace + "." + name}
+	k.object.SetName(name)
+	k.object.Object["spec"] = map[string]any(spec)
+	k.change(p, func() { c.must(c.api.Create(c.t.Context(), k.object)) })
+	return k
+}
+
+// change calls apply, waits until the status follows, and notes that the Task has the ticks of p from then on.
+func (k *task) change(p phase, apply func()) {
+	k.c.t.Helper()
+	from := time.Now()
+	apply()
+	k.await("has seen the change", func(s taskStatus) bool {
+		isStopped := s.Suspended || s.NextScheduleTime.IsZero()
+		return s.ObservedGeneration == k.object.GetGeneration() && isStopped == (p == noTicks)
+	})
+	k.changes = append(k.changes, change{from: from, to: time.Now().Add(time.Second), phase: p}) // a second for the other replicas
+}
+
+func (k *task) edit(p phase, spec taskSpec) {
+	k.c.t.Helper()
+	patch, err := json.Marshal(map[string]taskSpec{"spec": spec})
+	k.c.must(err)
+	k.change(p, func() {
+		k.c.must(k.c.api.Patch(k.c.t.Context(), k.object, client.RawPatch(types.MergePatchType, patch)))
+	})
+}
+
+// trigger waits until the run that it asks for is done.
+func (k *task) trigger() {
+	k.c.t.Helper()
+	from := time.Now().Truncate(time.Millisecond)
+	k.c.must(k.c.admin.Trigger(k.c.t.Context(), k.job))
+	to := time.Now()
+	run := k.awaitRun("is triggered", func(r cronRun) bool { return !r.tick.Before(from) && !r.tick.After(to) && !r.end.IsZero() })
+	k.triggers = append(k.triggers, run.tick)
+}
+
+func (k *task) delete() {
+	k.c.t.Helper()
+	k.c.must(k.c.api.Delete(k.c.t.Context(), k.object))
+}
+
+// awaitForgotten waits until Redis has only the keys that keep the job's fences growing.
+func (k *task) awaitForgotten() {
+	k.c.t.Helper()
+	eventually(k.c.t, "the keys of "+k.job+" are gone", func() bool {
+		keys, err := k.c.redis.Client().Keys(k.c.t.Context(), "{tasks/"+k.job+"}*").Result()
+		k.c.must(err)
+		return !slices.ContainsFunc(keys, func(key string) bool { return !strings.HasSuffix(key, ":fence") && !strings.HasSuffix(key, ":term") })
+	})
+}
+
+func (k *task) status() (s taskStatus) {
+	k.c.t.Helper()
+	k.c.must(k.c.api.Get(k.c.t.Context(), client.ObjectKeyFromObject(k.object), k.object))
+	text, err := json.Marshal(k.object.Object["status"])
+	k.c.must(err)
+	k.c.must(json.Unmarshal(text, &s))
+	return s
+}
+
+func (k *task) await(what string, holds func(taskStatus) bool) (s taskStatus) {
+	k.c.t.Helper()
+	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+		if s = k.status(); holds(s) {
+			return s
+		}
+		if time.Now().After(deadline) {
+			k.c.t.Fatalf("it did not happen within %v that %s %s: the status is %+v, after %v", patience, k.job, what, s, k.runs())
+		}
+	}
+}
+
+// runs leaves out those of a former Task with this name.
+func (k *task) runs() []cronRun {
+	return slices.DeleteFunc(k.c.runsOf(k.job), func(r cronRun) bool { return len(k.changes) > 0 && r.tick.Before(k.changes[0].from) })
+}
+
+func (k *task) awaitRun(what string, matches func(cronRun) bool) cronRun {
+	k.c.t.Helper()
+	eventually(k.c.t, "a run of "+k.job+" "+what, func() bool { return slices.ContainsFunc(k.runs(), matches) })
+	runs := k.runs()
+	return runs[slices.IndexFunc(runs, matches)]
+}
+
+// awaitBegin returns the next run as soon as it has begun.
+func (k *task) awaitBegin() cronRun {
+	k.c.t.Helper()
+	now := time.Now()
+	return k.awaitRun("begins", func(r cronRun) bool { return r.begin.After(now) })
+}
+
+// awaitDone returns the run that completes a tick.
+func (k *task) awaitDone(tick time.Time) cronRun {
+	k.c.t.Helper()
+	return k.awaitRun("is done", func(r cronRun) bool { return r.tick.Equal(tick) && !r.end.IsZero() })
+}
+
+// history returns the runs that Redis has recorded.
+func (k *task) history() []cronjob.Run {
+	k.c.t.Helper()
+	status, err := k.c.admin.Status(k.c.t.Context(), k.job)
+	k.c.must(err)
+	return status.Runs
+}
