@@ -137,7 +137,7 @@ ui-screenshots: redis-server chromium ## take the screenshots in docs/ui, after 
 	$(GO) -C hack/ui test -count=1 -timeout 20m -run Screenshots -screenshots $(CURDIR)/docs/ui -history 9m .
 
 .PHONY: test-envtest
-test-envtest: redis-server c-compiler ## managers, Leases and MultiLock with a real kube-apiserver (built once: 10 to 20 minutes)
+test-envtest: redis-server c-compiler ## managers, Leases, MultiLock and the cron controller with a real kube-apiserver (built once: 10 to 20 minutes)
 	@GO="$(GO)" hack/test-envtest.sh $(TESTFLAGS)
 
 .PHONY: test-kind

@@ -76,6 +76,10 @@ func (k *task) change(p phase, apply func()) {
 		isStopped := s.Suspended || s.NextScheduleTime.IsZero()
 		return s.ObservedGeneration == k.object.GetGeneration() && isStopped == (p == noTicks)
 	})
+	k.noteChange(from, p)
+}
+
+func (k *task) noteChange(from time.Time, p phase) {
 	k.changes = append(k.changes, change{from: from, to: time.Now().Add(time.Second), phase: p}) // a second for the other replicas
 }
 
@@ -100,7 +104,9 @@ func (k *task) trigger() {
 
 func (k *task) delete() {
 	k.c.t.Helper()
+	from := time.Now()
 	k.c.must(k.c.api.Delete(k.c.t.Context(), k.object))
+	k.noteChange(from, noTicks)
 }
 
 // awaitForgotten waits until Redis has only the keys that keep the job's fences growing.

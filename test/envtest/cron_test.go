@@ -94,15 +94,14 @@ func deleteDuringARunAndCreateAgain(k *task) *task {
 	k.awaitDone(run.tick)
 	k.awaitForgotten()
 	time.Sleep(time.Until(run.tick.Add(tickEvery + time.Second))) // a tick passes, which belongs to nobody
-	if runs := k.runs(); runs[len(runs)-1].fence != run.fence {
-		k.c.t.Errorf("a deleted Task runs: %v", runs)
-	}
+	k.checkTicks(k.runs())
 	return createWithoutAPast(k)
 }
 
 // replaceAtOnce leaves the replicas no time to forget the job.
 func replaceAtOnce(k *task) *task {
 	k.awaitDone(k.awaitBegin().tick)
+	k.checkTicks(k.runs())
 	k.delete()
 	return createWithoutAPast(k)
 }
