@@ -4,7 +4,9 @@ package envtest
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -111,29 +113,49 @@ func (k *task) dueAt(second time.Time) (least, most int) {
 func (c *cronCluster) checkLogs() {
 	for _, r := range c.replicas {
 		for _, line := range r.lines() {
-			if line.Level == "ERROR" && !strings.Contains(line.Err, "context canceled") { // by SIGTERM
+			isStopping := strings.Contains(line.Err, "context canceled")
+			isBehind := strings.Contains(line.Msg, "has another schedule") // it has read Redis before an edit reached it
+			if line.Level == "ERROR" && !isStopping && !isBehind {
 				c.t.Errorf("replica %d has logged %+v", r.Pid(), line)
 			}
 		}
 	}
 }
 
-// checkQuiet checks that the replicas stop reconciling when nothing happens: they neither overwrite each other's status nor retry.
-func (c *cronCluster) checkQuiet() {
+// checkQuiet checks that the replicas neither overwrite each other's status nor retry, while these Tasks have no ticks.
+func (c *cronCluster) checkQuiet(tasks []*task) {
 	c.t.Helper()
-	reconciles := func() (counters []string) {
-		for _, r := range c.alive() {
-			for line := range strings.Lines(fetch(r.metrics, "/metrics")) {
-				if strings.HasPrefix(line, "controller_runtime_reconcile_total") {
-					counters = append(counters, line)
-				}
-			}
+	versions := func() (all []string) {
+		for _, k := range tasks {
+			k.await("is not active", func(s taskStatus) bool { return !s.Active })
+			all = append(all, k.object.GetResourceVersion())
 		}
-		return counters
+		return all
 	}
-	eventually(c.t, "no replica reconciles for two seconds", func() bool {
-		before := reconciles()
-		time.Sleep(2 * time.Second)
-		return len(before) > 0 && slices.Equal(before, reconciles())
-	})
+	time.Sleep(time.Second) // for the last edit
+	before, reconciled := versions(), c.reconciles()
+	time.Sleep(tickEvery)
+	if after := versions(); !slices.Equal(before, after) {
+		c.t.Errorf("the resource versions have changed from %v to %v", before, after)
+	}
+	// A skipped tick wakes each reconciler a few times.
+	n, most := c.reconciles()-reconciled, 5*len(tasks)*len(c.alive())
+	if c.t.Logf("%d reconciles while nothing runs", n); n > most {
+		c.t.Errorf("that is more than %d", most)
+	}
+}
+
+func (c *cronCluster) reconciles() (sum int) {
+	c.t.Helper()
+	counter := regexp.MustCompile(`(?m)^controller_runtime_reconcile_time_seconds_count\{.*\} (\d+)$`)
+	for _, r := range c.alive() {
+		match := counter.FindStringSubmatch(fetch(r.metrics, "/metrics"))
+		if match == nil {
+			c.t.Fatalf("replica %d does not count its reconciles", r.Pid())
+		}
+		n, err := strconv.Atoi(match[1])
+		c.must(err)
+		sum += n
+	}
+	return sum
 }

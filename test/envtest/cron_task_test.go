@@ -63,7 +63,9 @@ func (c *cronCluster) create(name string, p phase, spec taskSpec) *task {
 	k := &task{c: c, object: c.sample(), job: c.namespace + "." + name}
 	k.object.SetName(name)
 	k.object.Object["spec"] = map[string]any(spec)
-	k.change(p, func() { c.must(c.api.Create(c.t.Context(), k.object)) })
+	from := time.Now()
+	c.must(c.api.Create(c.t.Context(), k.object))
+	k.noteChange(from, p)
 	return k
 }
 
@@ -142,7 +144,7 @@ func (k *task) await(what string, holds func(taskStatus) bool) (s taskStatus) {
 
 // runs leaves out those of a former Task with this name.
 func (k *task) runs() []cronRun {
-	return slices.DeleteFunc(k.c.runsOf(k.job), func(r cronRun) bool { return len(k.changes) > 0 && r.tick.Before(k.changes[0].from) })
+	return slices.DeleteFunc(k.c.runsOf(k.job), func(r cronRun) bool { return r.tick.Before(k.changes[0].from) })
 }
 
 func (k *task) awaitRun(what string, matches func(cronRun) bool) cronRun {

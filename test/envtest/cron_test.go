@@ -53,7 +53,7 @@ func TestCronControllerCompletesEachDueTickOnce(t *testing.T) {
 	for _, k := range all {
 		k.edit(noTicks, taskSpec{"suspend": true})
 	}
-	c.checkQuiet()
+	c.checkQuiet(all)
 	for _, k := range all {
 		k.judge()
 		k.delete()
@@ -95,22 +95,32 @@ func deleteDuringARunAndCreateAgain(k *task) *task {
 	k.awaitForgotten()
 	time.Sleep(time.Until(run.tick.Add(tickEvery + time.Second))) // a tick passes, which belongs to nobody
 	k.checkTicks(k.runs())
-	return createWithoutAPast(k)
+	return startWithoutAPast(k.createAgain())
 }
 
-// replaceAtOnce leaves the replicas no time to forget the job.
+// replaceAtOnce freezes the replicas between the deletion and the creation, so that none forgets the job.
 func replaceAtOnce(k *task) *task {
 	k.awaitDone(k.awaitBegin().tick)
 	k.checkTicks(k.runs())
+	for _, r := range k.c.alive() {
+		k.c.must(r.Stop())
+	}
 	k.delete()
-	return createWithoutAPast(k)
+	next := k.createAgain()
+	for _, r := range k.c.alive() {
+		k.c.must(r.Continue())
+	}
+	return startWithoutAPast(next)
 }
 
-// createWithoutAPast creates a Task with the name of a former one. It is suspended at first, so that no run of its own hides a past.
-func createWithoutAPast(former *task) *task {
-	c := former.c
-	k := c.create(former.object.GetName(), noTicks, taskSpec{"schedule": phase(0).schedule(), "suspend": true})
-	if s := k.status(); !s.LastScheduleTime.IsZero() || !s.LastSuccessfulTime.IsZero() {
+// createAgain creates a Task with the name of k. It is suspended, so that no run of its own hides a past.
+func (k *task) createAgain() *task {
+	return k.c.create(k.object.GetName(), noTicks, taskSpec{"schedule": phase(0).schedule(), "suspend": true})
+}
+
+func startWithoutAPast(k *task) *task {
+	c, s := k.c, k.await("has a status", func(s taskStatus) bool { return s.Suspended })
+	if !s.LastScheduleTime.IsZero() || !s.LastSuccessfulTime.IsZero() {
 		c.t.Errorf("the new %s has the status %+v", k.job, s)
 	}
 	eventually(c.t, "Redis shows no runs of the former "+k.job, func() bool { return len(k.history()) == 0 })
