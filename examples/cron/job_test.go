@@ -45,29 +45,40 @@ func TestBadSpecNamesItsFieldAndHasNoTicks(t *testing.T) {
 	}
 }
 
-// docs/cron.md says so. Virtual time begins on 1 January 2000, and Berlin changed its clocks on the last Sundays of these months.
+// docs/cron.md says so. Berlin changed its clocks on 26 March and 29 October 2000.
 func TestHourThatIsSkippedHasNoTickAndOneThatRepeatsHasTwo(t *testing.T) {
-	schedule, berlin, err := parse(TaskSpec{Schedule: "30 2 26,29 3,10 *", TimeZone: "Europe/Berlin"})
+	for from, want := range map[time.Time]string{
+		time.Date(2000, time.March, 25, 0, 0, 0, 0, time.UTC):   "Mar 25 CET, Mar 27 CEST",
+		time.Date(2000, time.October, 28, 0, 0, 0, 0, time.UTC): "Oct 28 CEST, Oct 29 CEST, Oct 29 CET, Oct 30 CET",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(time.Until(from)) // virtual time begins on 1 January 2000
+			if got := ticksFor(t, 50*time.Hour, TaskSpec{Schedule: "30 2 * * *", TimeZone: "Europe/Berlin"}); got != want {
+				t.Errorf("the ticks are %s, want %s", got, want)
+			}
+		})
+	}
+}
+
+// ticksFor runs a Task for some time, and returns the days and zones of its ticks.
+func ticksFor(t *testing.T, d time.Duration, spec TaskSpec) string {
+	job, err := jobOf(&Task{Spec: spec})
 	if err != nil {
 		t.Fatal(err)
 	}
 	var ticks []string
-	synctest.Test(t, func(t *testing.T) {
-		s, err := cronjob.New(cronjob.Config{Manager: electiontest.New(t).Manager}, cronjob.Job{
-			Name: "job", Schedule: schedule, TimeZone: berlin,
-			Run: func(_ context.Context, tick time.Time, _ uint64) error {
-				ticks = append(ticks, tick.Format("Jan 2 MST"))
-				return nil
-			},
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), 305*24*time.Hour)
-		defer cancel()
-		_ = s.Run(ctx)
-	})
-	if got := strings.Join(ticks, ", "); got != "Mar 29 CEST, Oct 26 CEST, Oct 29 CEST, Oct 29 CET" {
-		t.Error(got)
+	job.Run = func(_ context.Context, tick time.Time, _ uint64) error {
+		ticks = append(ticks, tick.Format("Jan 2 MST"))
+		return nil
 	}
+	s, err := cronjob.New(cronjob.Config{Manager: electiontest.New(t).Manager}, job)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	defer cancel()
+	if err := s.Run(ctx); err != nil {
+		t.Fatal(err)
+	}
+	return strings.Join(ticks, ", ")
 }
