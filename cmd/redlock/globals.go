@@ -75,6 +75,9 @@ func (g *globals) prepare(cmd *cobra.Command, args []string) error {
 	if cmd.Name() != "run" { // which passes all signals on
 		endAtNextSignal(cmd.Context())
 	}
+	if cmd.Name() == cobra.ShellCompRequestCmd {
+		dropCompletionErrors(cmd)
+	}
 	g.prepared = true
 	return nil
 }

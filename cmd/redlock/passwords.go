@@ -61,6 +61,18 @@ func hideInResults(w io.Writer, args []string) io.Writer {
 	return hiding{w, newHider(urls).Replace}
 }
 
+// dropCompletionErrors changes cobra's hidden command for completion. Its errors quote all arguments, and go straight to os.Stderr,
+// which the shell discards anyway.
+func dropCompletionErrors(cmd *cobra.Command) {
+	complete := cmd.Run
+	cmd.Run = func(cmd *cobra.Command, args []string) {
+		stderr := os.Stderr
+		defer func() { os.Stderr = stderr }()
+		os.Stderr = nil // a write to it fails
+		complete(cmd, args)
+	}
+}
+
 // password is a secret with the text next to it, without which a short one would match everywhere.
 type password struct{ before, secret, after string }
 
