@@ -24,6 +24,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/boottime"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
 // runWatchdog runs the watchdog if this process was started as one, and reports whether it was.
@@ -135,6 +136,7 @@ func (r *runner) finish(result error) {
 // lead runs the command in a term, unless ctx has ended. It returns when the command and all processes that it started have ended.
 func (r *runner) lead(ctx, term context.Context) {
 	if r.once && (!r.claimed.CompareAndSwap(false, true) || !r.beginRun(term)) {
+		candidate.From(term).SetResult(wire.NoRun)
 		return
 	}
 	if ctx.Err() != nil { // a signal has arrived since the lease was acquired
@@ -159,6 +161,9 @@ func (r *runner) lead(ctx, term context.Context) {
 	interrupted := r.supervise(ctx, term, command, signals)
 	result := command.Result()
 	lost := result.Lost || errors.Is(context.Cause(term), election.ErrLost)
+	if endedByItself := !lost && !interrupted && term.Err() == nil; endedByItself {
+		candidate.From(term).SetResult(fmt.Sprint("exit code ", result.Code))
+	}
 	if r.once && !lost {
 		r.finishRun(term, began, result)
 	}
