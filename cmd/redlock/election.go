@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
@@ -31,6 +32,8 @@ type electionStatus struct {
 	Shards         []electionStatus `json:"shards,omitempty"`
 
 	candidate.Rank // of the leader
+
+	isJob bool // and no election: see job.Is
 }
 
 // leaseOnNode is the state of the lease on one node.
@@ -135,6 +138,8 @@ func (r *reader) read(ctx context.Context, namespace, name string) (electionStat
 	if err == nil {
 		s.LastRun, err = runs.Summarize(ctx, r.Manager, keys, h.Epoch)
 	}
+	s.isJob = job.Is(s.LastRun, h)
+	s.RenewalsMissed = renewalsMissed(h.LeaseDuration(), h.TTL, s.renewalPeriod(h))
 	s.Nodes = r.readNodes(ctx, keys, s)
 	return s, err
 }
@@ -142,15 +147,26 @@ func (r *reader) read(ctx context.Context, namespace, name string) (electionStat
 // fill sets the fields that the leader has stored with its lease.
 func (s *electionStatus) fill(h candidate.Holder) {
 	s.Identity, s.Epoch, s.Advertised, s.Rank = h.HolderIdentity, h.Epoch, h.Advertised, h.Rank
-	s.Lease, s.Left, s.RenewalsMissed = seconds(h.LeaseDuration()), seconds(h.TTL), renewalsMissed(h.LeaseDuration(), h.TTL)
+	s.Lease, s.Left = seconds(h.LeaseDuration()), seconds(h.TTL)
 	if since := h.AcquireTime; !since.IsZero() {
 		s.Since = &since
 	}
 }
 
-// renewalsMissed estimates how many renewals are overdue, for a leader whose durations have the default proportions.
-func renewalsMissed(lease, left time.Duration) int {
-	period := candidate.ProportionalRetryPeriod(lease)
+// renewalPeriod estimates how often h renews the lease, if its durations have the default proportions. It is 0 for never.
+func (s electionStatus) renewalPeriod(h candidate.Holder) time.Duration {
+	switch {
+	case s.isJob && !s.LastRun.IsRunning: // the lease may outlast a run, for MinHold
+		return 0
+	case s.isJob && !h.Ranked: // a job in Go, and not redlock run --once
+		return h.LeaseDuration() / 3
+	default:
+		return candidate.ProportionalRetryPeriod(h.LeaseDuration())
+	}
+}
+
+// renewalsMissed returns how many renewals are overdue.
+func renewalsMissed(lease, left, period time.Duration) int {
 	if period <= 0 {
 		return 0
 	}

@@ -10,15 +10,18 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/redlock"
 )
 
 func newHistoryCommand(g *globals) *cobra.Command {
 	var o output
 	cmd := &cobra.Command{
 		Use:   "history NAME",
-		Short: "Show who has led, and why each term ended",
+		Short: "Show the last terms of an election, or the last runs of a job",
 		Long: `Show the last terms of an election, the oldest first: about 100, of the last 30 days.
 
   released        the leader stopped
@@ -28,8 +31,12 @@ func newHistoryCommand(g *globals) *cobra.Command {
   unhealthy       its health check failed, or the program beside a sidecar was gone
   expired         it died, was paused, or could not reach Redis
   gone            the lease was deleted, or Redis lost it
+  exit code 7     the command of redlock run ended by itself
 
-RANK is as in redlock status. Redis keeps it for the current term only.`,
+RANK is as in redlock status. Redis keeps it for the current term only.
+
+A job has one row for each run. A run in Go has succeeded, failed or was interrupted. A job that
+keeps no history, such as one of robfig/cron or gocron, has only its last run.`,
 		Example:           `  redlock history billing -n prod`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completeName,
@@ -43,17 +50,31 @@ RANK is as in redlock status. Redis keeps it for the current term only.`,
 				return err
 			}
 			defer c.Close()
-			terms, err := election.History(cmd.Context(), c.Manager, g.namespace, args[0])
-			if err != nil {
-				return fmt.Errorf("reading the history, which needs +lrange +lindex and its key: %w", err)
-			}
-			leader, _ := candidate.Read(cmd.Context(), c.Manager, keys) // the rank is optional
-			ranked := withRank(terms, leader)
-			return o.write(cmd.OutOrStdout(), ranked, func(w io.Writer, wide bool) { writeTerms(w, ranked, wide) })
+			return showHistory(cmd, o, c.Manager, keys)
 		},
 	}
 	o.addTo(cmd)
 	return cmd
+}
+
+func showHistory(cmd *cobra.Command, o output, m *redlock.Manager, keys candidate.Keys) error {
+	ctx := cmd.Context()
+	// The history can do without the holder and the last run.
+	holder, _ := candidate.Read(ctx, m, keys)
+	last, _ := runs.Summarize(ctx, m, keys, holder.Epoch)
+	if job.Is(last, holder) {
+		all, err := job.Runs(ctx, m, keys, last)
+		if err != nil {
+			return fmt.Errorf("reading the history: %w", err)
+		}
+		return o.write(cmd.OutOrStdout(), all, func(w io.Writer, _ bool) { writeRuns(w, all) })
+	}
+	terms, err := m.History(ctx, keys.Lease, keys.Epoch)
+	if err != nil {
+		return fmt.Errorf("reading the history, which needs +lrange +lindex and its key: %w", err)
+	}
+	ranked := withRank(terms, holder)
+	return o.write(cmd.OutOrStdout(), ranked, func(w io.Writer, wide bool) { writeTerms(w, ranked, wide) })
 }
 
 // rankedTerm is a term of the history. Only the current one has a rank.
@@ -93,10 +114,27 @@ func writeTerms(w io.Writer, terms []rankedTerm, wide bool) {
 	}
 	write("EPOCH", "LEADER", "START", "END", "FOR", "REASON", "RANK")
 	for _, t := range terms {
-		end, lasted := "-", time.Since(t.Start)
-		if !t.End.IsZero() {
-			end, lasted = t.End.Format(time.DateTime), t.End.Sub(t.Start)
-		}
-		write(t.Epoch, t.Identity, t.Start.Format(time.DateTime), end, seconds(lasted), cmp.Or(t.Reason, "leads"), cmp.Or(describeRank(t.Rank), "-"))
+		end, lasted := describeEnd(t.Term)
+		write(t.Epoch, t.Identity, t.Start.Format(time.DateTime), end, lasted, cmp.Or(t.Reason, "leads"), cmp.Or(describeRank(t.Rank), "-"))
 	}
+}
+
+func writeRuns(w io.Writer, all []election.Term) {
+	if len(all) == 0 {
+		fmt.Fprintln(w, "The job has not run yet.")
+		return
+	}
+	fmt.Fprint(w, line("EPOCH", "ON", "START", "END", "TOOK", "RESULT"))
+	for _, t := range all {
+		end, lasted := describeEnd(t)
+		fmt.Fprint(w, line(t.Epoch, t.Identity, t.Start.Format(time.DateTime), end, lasted, cmp.Or(t.Reason, "running")))
+	}
+}
+
+// describeEnd returns when t has ended, or "-", and how long it has lasted.
+func describeEnd(t election.Term) (end string, lasted seconds) {
+	if t.End.IsZero() {
+		return "-", seconds(time.Since(t.Start))
+	}
+	return t.End.Format(time.DateTime), seconds(t.End.Sub(t.Start))
 }

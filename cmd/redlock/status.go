@@ -13,7 +13,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
-const statusHelp = `Show who leads an election, or every election of the namespace, and the last run of each job.
+const statusHelp = `Show who leads an election, or every election of the namespace, and what each job does.
 
   EPOCH   of the latest term, even if nobody leads
   SINCE   when the leader's term began
@@ -23,6 +23,13 @@ const statusHelp = `Show who leads an election, or every election of the namespa
   RANK    the leader's priority; "unable to work" if its check says so; "pinned" if step-down
           --to has named it. The column is there only if a leader has a priority or is unable
           to work, and with -o wide also if one is pinned
+
+Jobs have a table of their own:
+
+  STATE     idle, running or suspended; "triggered" while a trigger waits; "not renewed" if the
+            process of a run has missed a renewal
+  NEXT RUN  known only for jobs of the Go package cronjob
+  RESULT    of the last run, or why the job does not run as scheduled
 
 With Redlock it also shows the state of each node, and since when a node does not answer.
 For this, status, step-down, run and sidecar record a silent node on the others.
@@ -35,7 +42,7 @@ func newStatusCommand(g *globals) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "status [NAME]",
-		Short: "Show who leads, and for how long",
+		Short: "Show who leads, and what each job does",
 		Long:  statusHelp,
 		Example: `  redlock status
   redlock status nightly
@@ -96,10 +103,14 @@ func (r *reader) showOne(cmd *cobra.Command, o output, n scan.Name) error {
 	}
 	return o.write(cmd.OutOrStdout(), s, func(w io.Writer, wide bool) {
 		writeStatus(w, columns{wide: wide}, s)
-		if fmt.Fprint(w, note); s.Group != nil {
+		fmt.Fprint(w, note)
+		switch {
+		case s.Group != nil:
 			writeGroup(w, columns{wide: wide}, s)
 			r.writeSilentNodes(w)
-		} else {
+		case s.isJob && !s.LastRun.IsRunning: // no node should have its lease
+			r.writeSilentNodes(w)
+		default:
 			writeNodes(w, s.Nodes)
 		}
 	})

@@ -161,11 +161,11 @@ func TestKeyOfAnotherKindIsRefused(t *testing.T) {
 func TestRenewalsMissed(t *testing.T) {
 	const lease = 15 * time.Second
 	for left, want := range map[time.Duration]int{15e9: 0, 13e9: 0, 12.6e9: 0, 12.4e9: 1, 10e9: 2, 0: 7, 20e9: 0} {
-		if got := renewalsMissed(lease, left); got != want {
+		if got := renewalsMissed(lease, left, 2*time.Second); got != want {
 			t.Errorf("with %v left: %d, want %d", left, got, want)
 		}
 	}
-	if renewalsMissed(0, time.Second) != 0 {
+	if renewalsMissed(0, time.Second, 0) != 0 {
 		t.Error("a lease of unknown duration has missed some")
 	}
 }

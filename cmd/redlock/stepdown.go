@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -33,6 +34,8 @@ duration, 15s by default. The command says so. To prevent that, name the next le
 it is then pinned, and keeps its whole term against any priority, unless it becomes unable to
 work. Priorities count again when that term ends, for example by another step-down.
 
+A job in Go has no leader: see redlock suspend.
+
 The Redis user must be allowed to write the lease.`,
 		Example: `  redlock step-down nightly
   redlock step-down nightly --to web-3
@@ -51,6 +54,9 @@ The Redis user must be allowed to write the lease.`,
 			leader, err := r.read(cmd.Context(), g.namespace, args[0])
 			if err != nil {
 				return err
+			}
+			if leader.isJob && !r.isHeldByCommand(cmd.Context(), leader) {
+				return errNoLeader(leader)
 			}
 			isWanted := func(identity string) bool { return to != "" && strings.HasPrefix(identity+"_", to+"_") }
 			if isWanted(leader.Identity) {
@@ -95,6 +101,27 @@ The Redis user must be allowed to write the lease.`,
 	cmd.Flags().StringVar(&to, "to", "", "`host` or identity of the next leader; if it does not come within about two retry periods, anybody may lead")
 	cmd.Flags().DurationVar(&patience, "wait", time.Minute, "how long to wait for the leader's work to end")
 	return cmd
+}
+
+// isHeldByCommand reports whether redlock run --once has the lease of a job, and so can step down. Jobs in Go have another counter.
+func (r *reader) isHeldByCommand(ctx context.Context, s electionStatus) bool {
+	if s.Identity == "" {
+		return false
+	}
+	epoch, err := r.Manager.LastToken(ctx, candidate.KeysOf(s.Namespace, s.Name).Epoch)
+	if err != nil {
+		return !s.LastRun.IsScheduled()
+	}
+	return epoch >= s.Epoch
+}
+
+// errNoLeader is the answer of step-down for a job.
+func errNoLeader(s electionStatus) error {
+	remedy := "stop its scheduler, because redlock suspend works only for jobs of the Go package cronjob"
+	if s.LastRun.IsScheduled() {
+		remedy = "use redlock suspend"
+	}
+	return fmt.Errorf("%s is a job, and has no leader: to keep it from running, %s", s.Name, remedy)
 }
 
 // willTakeBack reports whether the old leader outranks the next one by its priority.

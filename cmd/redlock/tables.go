@@ -10,27 +10,18 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 )
 
-// writeStatus writes a table of the elections, and one of the jobs. A job that runs is in both.
+// writeStatus writes a table of the elections, and one of the jobs. A job is in both if an election has its name.
 func writeStatus(w io.Writer, c columns, list ...electionStatus) {
-	elections := slices.DeleteFunc(slices.Clone(list), func(s electionStatus) bool { return s.LastRun != nil && s.Identity == "" })
-	header := c.line("NAMESPACE", "JOB", "LAST RUN", "ON", "TOOK", "RESULT")
-	if len(elections) > 0 || len(list) == 0 {
+	elections := slices.DeleteFunc(slices.Clone(list), func(s electionStatus) bool { return s.isJob })
+	jobs := slices.DeleteFunc(slices.Clone(list), func(s electionStatus) bool { return s.LastRun == nil })
+	if len(elections) > 0 || len(jobs) == 0 {
 		writeElections(w, c, elections...)
-		header = "\n" + header
 	}
-	for _, s := range list {
-		r, when, took := s.LastRun, "-", "-"
-		if r == nil {
-			continue
-		}
-		if !r.Start.IsZero() {
-			when = fmt.Sprintf("%s (%s ago)", r.Start.Local().Format(time.DateTime), duration.HumanDuration(max(0, time.Since(r.Start))))
-		}
-		if !r.End.IsZero() {
-			took = seconds(r.End.Sub(r.Start)).String()
-		}
-		fmt.Fprint(w, header+c.line(s.Namespace, s.Name, when, cmp.Or(r.Identity, "-"), took, r.Result))
-		header = ""
+	if len(elections) > 0 && len(jobs) > 0 {
+		fmt.Fprintln(w)
+	}
+	if len(jobs) > 0 {
+		writeJobs(w, c, jobs)
 	}
 }
 

@@ -51,7 +51,7 @@ func TestStatusShowsTheLastRunOfEachJob(t *testing.T) {
 		}
 	}
 	table := succeed(t, "status", "--redis", s.Addr())
-	if !regexp.MustCompile(`^JOB.*\nnightly +20.* ago\) +web-1 +\S+s +failed: exit code 3\nold .* web-0 .* ended\n$`).MatchString(table) {
+	if !regexp.MustCompile(`^JOB.*\nnightly +idle +- +20.* ago\) +web-1 +\S+s +failed: exit code 3\nold .* web-0 .* ended\n$`).MatchString(table) {
 		t.Error(table)
 	}
 }

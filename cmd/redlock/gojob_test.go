@@ -1,0 +1,168 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/ndyakov/go-redlock/cronjob"
+	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// goJob is the job "job" of a real Scheduler. Each run lasts until the test gives it a result.
+type goJob struct {
+	t       *testing.T
+	server  *redistest.Server
+	manager *redlock.Manager
+	began   chan struct{}
+	results chan error
+}
+
+// newGoJob starts the server, and no Scheduler yet.
+func newGoJob(t *testing.T) *goJob {
+	t.Helper()
+	j := &goJob{t: t, server: redistest.Start(t), began: make(chan struct{}, 100), results: make(chan error)}
+	var err error
+	j.manager, err = redlock.NewSingle(j.server.Client(), redlock.Config{OperationTimeout: time.Minute})
+	check(t, err)
+	t.Cleanup(func() { _ = j.manager.Close() })
+	return j
+}
+
+// schedule runs a Scheduler until the test ends, and waits until Redis knows the job.
+func (j *goJob) schedule(job cronjob.Job) {
+	j.t.Helper()
+	job.Name = "job"
+	job.Run = func(context.Context, time.Time, uint64) error {
+		j.began <- struct{}{}
+		select {
+		case err := <-j.results:
+			return err
+		case <-j.t.Context().Done():
+			return nil
+		}
+	}
+	scheduler, err := cronjob.New(cronjob.Config{Manager: j.manager, Identity: "web-1"}, job)
+	check(j.t, err)
+	ended := make(chan error)
+	go func() { ended <- scheduler.Run(j.t.Context()) }()
+	j.t.Cleanup(func() { check(j.t, <-ended) })
+	j.await("status", `JOB`)
+}
+
+func (j *goJob) awaitRun() {
+	j.t.Helper()
+	select {
+	case <-j.began:
+	case <-time.After(time.Minute):
+		j.t.Fatal("no run begins")
+	}
+}
+
+func (j *goJob) args(command string, flags ...string) []string {
+	return append([]string{command, "job", "--redis", j.server.Addr(), "--timeout", "1m"}, flags...)
+}
+
+// want checks the output of a subcommand for the job.
+func (j *goJob) want(command, pattern string) {
+	j.t.Helper()
+	if out := succeed(j.t, j.args(command)...); !regexp.MustCompile(pattern).MatchString(out) {
+		j.t.Errorf("%s does not match %s:\n%s", command, pattern, out)
+	}
+}
+
+func (j *goJob) await(command, pattern string) {
+	j.t.Helper()
+	awaitMatch(j.t, pattern, func() string { return succeed(j.t, j.args(command)...) })
+}
+
+// enterAsModule begins a run as the modules for robfig/cron and gocron do.
+func (j *goJob) enterAsModule() *runs.Turn {
+	j.t.Helper()
+	gate, err := runs.NewGate(runs.Settings{Manager: j.manager}, 20*time.Second)
+	check(j.t, err)
+	turn, err := gate.Enter(j.t.Context(), "job")
+	check(j.t, err)
+	return turn
+}
+
+func (j *goJob) renewalsMissed() int {
+	j.t.Helper()
+	var s struct{ RenewalsMissed int }
+	check(j.t, json.Unmarshal([]byte(succeed(j.t, j.args("status", "-o", "json")...)), &s))
+	return s.RenewalsMissed
+}
+
+const (
+	jobsHeader = `^JOB +STATE +NEXT RUN +LAST RUN +ON +TOOK +RESULT\n`
+	runsHeader = `^EPOCH +ON +START +END +TOOK +RESULT\n`
+	dateTime   = `\d{4}-\d\d-\d\d \d\d:\d\d:\d\d`
+)
+
+func TestJobThatHasNotRunShowsItsNextTick(t *testing.T) {
+	t.Parallel()
+	j := newGoJob(t)
+	j.schedule(cronjob.Job{Schedule: cronjob.Every(5*time.Hour + 30*time.Minute + 50*time.Second)})
+	j.want("status", jobsHeader+`job +idle +`+dateTime+` \(in 5h30m\) +- +- +- +waits for its first tick\n$`)
+	j.await("history", `^The job has not run yet\.\n$`)
+	wantFailure(t, j.args("step-down"), exitFailure, "is a job, and has no leader", "redlock suspend")
+}
+
+func TestRunningJobIsNoElection(t *testing.T) {
+	t.Parallel()
+	j := newGoJob(t)
+	j.schedule(cronjob.Job{Schedule: cronjob.Every(time.Second)})
+	j.awaitRun()
+	j.results <- errors.New("no database")
+	j.awaitRun()
+	j.results <- nil
+	j.awaitRun()
+	j.want("status", jobsHeader+`job +running +.* ago\) +web-1 +- +-\n$`)
+	j.want("history", runsHeader+`\d+ +web-1 .* failed\n\d+ +web-1 .* succeeded\n\d+ +web-1 +`+dateTime+` +- +\S+ +running\n$`)
+	wantFailure(t, j.args("step-down", "--wait=1s"), exitFailure, "is a job, and has no leader", "redlock suspend")
+}
+
+func TestRunMissesARenewalOnlyAfterAThirdOfItsLease(t *testing.T) {
+	t.Parallel()
+	j := newGoJob(t)
+	turn := j.enterAsModule()
+	turn.LeaveToExpire()
+	for left, want := range map[time.Duration]int{21 * time.Second: 0, 15 * time.Second: 1} { // of 30 s
+		check(t, j.server.Client().PExpire(t.Context(), "{/job}:lease", left).Err())
+		if got := j.renewalsMissed(); got != want {
+			t.Errorf("with %v left, %d renewals are missed, want %d", left, got, want)
+		}
+	}
+	check(t, j.server.Client().PExpire(t.Context(), "{/job}:lease", 15*time.Second).Err())
+	j.want("status", jobsHeader+`job +running, not renewed +- `)
+}
+
+func TestJobOfAModuleShowsItsLastRun(t *testing.T) {
+	t.Parallel()
+	j := newGoJob(t)
+	turn := j.enterAsModule()
+	j.want("history", runsHeader+`1 .* running\n`)
+	check(t, turn.Finish(t.Context(), errors.New("no database"))) // the lease stays for MinHold
+	j.want("status", jobsHeader+`job +idle +- .* failed: no database\n$`)
+	j.want("history", runsHeader+`1 +\S+ +`+dateTime+` +`+dateTime+` +\S+ +failed\n$`)
+	check(t, j.server.Client().PExpire(t.Context(), "{/job}:lease", 5*time.Second).Err())
+	if missed := j.renewalsMissed(); missed != 0 {
+		t.Errorf("a run that has ended has missed %d renewals", missed)
+	}
+	wantFailure(t, j.args("step-down", "--wait=1s"), exitFailure, "is a job, and has no leader")
+}
+
+func TestLeaderUnderTheNameOfAJobIsShownAndStepsDown(t *testing.T) {
+	t.Parallel()
+	j := newGoJob(t)
+	check(t, j.server.Client().Set(t.Context(), "{/job}:last-run", "web-0", runs.Keep).Err())
+	runCandidate(t, j.server.Addr(), "", "job", "somebody")
+	j.await("status", `^NAME .*\njob +somebody .*\n\nJOB .*\njob +idle `)
+	j.want("history", `^EPOCH +LEADER .*\n1 +somebody .* leads\n$`)
+	j.want("step-down", `^somebody has stepped down`)
+}
