@@ -10,8 +10,17 @@ import (
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 )
 
-// completeName returns the elections of the namespace, to complete NAME in the shell.
-func (g *globals) completeName(cmd *cobra.Command, args []string, _ string) (names []string, _ cobra.ShellCompDirective) {
+// completeName returns all names of the namespace, to complete NAME in the shell.
+func (g *globals) completeName(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+	return g.complete(cmd, args, scan.Election|scan.Job|scan.Group)
+}
+
+// completeJob is completeName for jobs only.
+func (g *globals) completeJob(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+	return g.complete(cmd, args, scan.Job)
+}
+
+func (g *globals) complete(cmd *cobra.Command, args []string, wanted scan.Kind) (names []string, _ cobra.ShellCompDirective) {
 	if len(args) > 0 || g.prepare(cmd, nil) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
@@ -23,8 +32,13 @@ func (g *globals) completeName(cmd *cobra.Command, args []string, _ string) (nam
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	defer c.Close()
+	add := func(found scan.Name, kind scan.Kind) {
+		if kind&wanted != 0 {
+			names = append(names, found.Name)
+		}
+	}
 	for _, n := range c.Nodes {
-		_ = scan.Find(ctx, n.Client, g.namespace, func(found scan.Name, _ scan.Kind) { names = append(names, found.Name) }) // some are better than none
+		_ = scan.Find(ctx, n.Client, g.namespace, add) // some are better than none
 	}
 	slices.Sort(names)
 	return slices.Compact(names), cobra.ShellCompDirectiveNoFileComp

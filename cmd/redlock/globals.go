@@ -33,7 +33,7 @@ type globals struct {
 
 func (g *globals) addTo(flags *pflag.FlagSet) {
 	g.redis.AddTo(flags)
-	flags.StringVarP(&g.namespace, "namespace", "n", "", "`namespace` of the election")
+	flags.StringVarP(&g.namespace, "namespace", "n", "", "`namespace` of the election or job")
 	flags.StringVar(&g.config, "config", "", "`file` with settings, in YAML")
 	flags.StringVar(&g.logLevel, "log-level", "info", "what is logged to standard error: error, info or debug")
 	flags.StringVar(&g.logFormat, "log-format", "text", "text or json")

@@ -54,6 +54,7 @@ func newRootCommand(g *globals) *cobra.Command {
 	root.AddCommand(
 		newRunCommand(g), newSidecarCommand(g), newUICommand(g),
 		newStatusCommand(g), newWatchCommand(g), newHistoryCommand(g), newStepDownCommand(g), newEpochCommand(g), newDoctorCommand(g),
+		newSuspendCommand(g), newResumeCommand(g), newTriggerCommand(g),
 		newManCommand(),
 	)
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", ".FlagUsagesWrapped 100") + exitCodes)

@@ -30,6 +30,7 @@ func TestElectionsOfANamespaceAreFound(t *testing.T) {
 	for _, key := range []string{
 		"{ns/led}:lease", "{ns/led}:epoch", "{ns/vacant}:epoch", "{ns/without-epochs}:lease", "{ns/with/slash}:lease",
 		"{ns/other}:store", "{ns/}:lease", "{ns2/far}:lease", "{/near}:lease", "ns/plain", "{n*/star}:lease", "{nanas/x}:lease",
+		"{ns/asked}", "{ns/asked}:control", "{ns/asked}:control-fence",
 	} {
 		if err := client.Set(t.Context(), key, 1, 0).Err(); err != nil {
 			t.Fatal(err)

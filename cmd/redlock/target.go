@@ -1,0 +1,68 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// target is the name that a request is for, with what Redis has under it before the request.
+type target struct {
+	namespace, name string
+	keys            candidate.Keys
+
+	// Set by read.
+	manager *redlock.Manager
+	holder  candidate.Holder
+	last    runs.LastRun
+	control runs.Control
+}
+
+func newTarget(namespace, name string) (target, error) {
+	keys, err := candidate.NewKeys(namespace, name)
+	return target{namespace: namespace, name: name, keys: keys}, err
+}
+
+func (t *target) read(ctx context.Context, m *redlock.Manager) (err error) {
+	t.manager = m
+	t.holder, _ = candidate.Read(ctx, m, t.keys) // it only makes the answer more precise
+	if t.last, err = runs.Read(ctx, m, t.keys.LastRun); err == nil {
+		t.control, err = runs.ReadControl(ctx, m, t.keys, t.last)
+		t.control = t.control.Since(t.last.Since)
+	}
+	if candidate.IsForbidden(err) {
+		return fmt.Errorf("cannot read %s: the Redis user needs ~%s*: %w", t.name, t.keys.ControlLock, err)
+	}
+	return err
+}
+
+func (t target) isRunning() bool {
+	return t.last.Outcome == runs.Running && t.holder.Held() && t.holder.Epoch == t.last.Fence
+}
+
+// checkIsJob refuses an election, and a name that Redis does not know.
+func (t target) checkIsJob(ctx context.Context) error {
+	if t.last != (runs.LastRun{}) {
+		return nil
+	}
+	epoch, _ := t.manager.LastToken(ctx, t.keys.Epoch) // without it, the name is refused as unknown
+	if epoch > 0 || t.holder.Held() {
+		return fmt.Errorf("%s is an election, and no job: redlock step-down ends the term of its leader", t.name)
+	}
+	return fmt.Errorf("no job %q is known in the namespace %q: redlock status -A lists all", t.name, t.namespace)
+}
+
+// checkObeys refuses everything that would ignore a request in silence.
+func (t target) checkObeys(ctx context.Context) error {
+	if err := t.checkIsJob(ctx); err != nil || t.last.IsScheduled() {
+		return err
+	}
+	if t.last.ExitCode != nil || t.holder.Ranked {
+		return fmt.Errorf("%s is a job of redlock run --once, which obeys no requests: change its crontab, or start it by hand", t.name)
+	}
+	return fmt.Errorf("%s obeys no requests, because robfig/cron, gocron or an earlier release runs it: use its own scheduler, "+
+		"or move it to package cronjob of this release", t.name)
+}
