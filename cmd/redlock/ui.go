@@ -14,12 +14,13 @@ func newUICommand(g *globals) *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "ui [NAME...]",
-		Short: "Show the elections of a namespace on a web page",
+		Short: "Show the elections and jobs of a namespace on a web page",
 		Long: `Show the elections of a namespace on a web page: the leader, its epoch, the remaining time of the lease,
-and the last terms. The page updates itself, and changes nothing. Without a viewer, Redis gets no commands.
+and the last terms. Jobs have a section of their own, with their next run and their last ones.
+The page updates itself, and changes nothing. Without a viewer, Redis gets no commands.
 
-Without a NAME it shows all elections that have had a leader. For this the Redis user needs the right to
-SCAN. The command scans all keys of the server repeatedly, for at most a twentieth of the time.
+Without a NAME it shows all jobs, and all elections that have had a leader. For this the Redis user needs
+the right to SCAN. The command scans all keys of the server repeatedly, for at most a twentieth of the time.
 
 Open the page with the machine's IP address or as localhost. Other host names are refused, so that other
 web sites cannot read the page. It has no login: use a proxy with one to show it to others.`,

@@ -18,6 +18,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"k8s.io/client-go/tools/leaderelection"
 
+	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -34,13 +35,18 @@ func TestScreenshots(t *testing.T) {
 		[]string{"worker-7d9f8c6b5-x2k4q", "worker-7d9f8c6b5-9fj2m", "worker-7d9f8c6b5-tq8zr"})
 	w.share("settlement", "worker-7d9f8c6b5-x2k4q", "worker-7d9f8c6b5-9fj2m", "worker-7d9f8c6b5-tq8zr")
 	w.run("run", "backup", "--once", "--identity=db-1", "--", "true")
-	w.run("run", "invoices", "--once", "--identity=web-1", "--", "sh", "-c", "exit 3")
+	stopForecast := w.scheduleJobs()
 	mail := w.candidate("mail-queue", "worker-7d9f8c6b5-tq8zr", short...)
 	search := w.candidate("search-index", "search-0")
 	b := newTab(t)
 	b.do(chromedp.Navigate(w.url))
-	b.await(`document.querySelectorAll("#elections > li").length === 7`)
-	time.Sleep(*history)
+	b.await(`document.querySelectorAll("#elections > li").length === 5`)
+	time.Sleep(*history / 2)
+	w.request("suspend", "cleanup")
+	stopForecast() // so it is overdue, if the history lasts for some minutes
+	time.Sleep(*history / 2)
+	w.request("trigger", "export")
+	b.await(row("export") + `.includes("running") && document.querySelectorAll("#jobs > li").length === 5`)
 
 	// One leader has crashed, one is frozen, and one node is down.
 	mail.Kill()
@@ -51,19 +57,45 @@ func TestScreenshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.await(`document.querySelectorAll("#elections .late").length === 1`)
-	eval[bool](b, `[...document.querySelectorAll("#elections > li > details")].filter((_, i) => i === 1 || i === 6).every(d => d.open = true)`)
+	eval[bool](b, `document.querySelector("#elections details").open = true`)
 	for _, scheme := range []string{"light", "dark"} {
-		b.take("desktop-"+scheme, 1100, 1150, scheme)
+		b.take("desktop-"+scheme, 1100, scheme)
 	}
 	for _, scheme := range []string{"light", "dark"} {
-		b.take("phone-"+scheme, 390, 844, scheme)
+		b.take("phone-"+scheme, 390, scheme)
 	}
 }
 
-// take saves a screenshot, which must not be empty.
-func (b *tab) take(name string, width, height int64, scheme string) {
+// scheduleJobs starts four jobs. One of them, forecast, has a replica of its own.
+func (w *world) scheduleJobs() (stopForecast func()) {
+	job := func(name string, every, takes time.Duration, result func() error) cronjob.Job {
+		return cronjob.Job{Name: name, Schedule: cronjob.Every(every), Run: func(ctx context.Context, _ time.Time, _ uint64) error {
+			select {
+			case <-time.After(takes):
+				return result()
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}}
+	}
+	succeed := func() error { return nil }
+	began := time.Now()
+	failLate := func() error {
+		if time.Since(began) > *history*2/3 {
+			return errors.New("connection refused")
+		}
+		return nil
+	}
+	w.schedule("web-1", job("cleanup", 40*time.Second, time.Second, succeed), job("invoices", time.Minute, 3*time.Second, failLate))
+	w.schedule("web-2", job("export", 2*time.Minute, 35*time.Second, succeed))
+	return w.schedule("web-3", job("forecast", 50*time.Second, time.Second, succeed))
+}
+
+// take saves a screenshot of the whole page, which must not be empty.
+func (b *tab) take(name string, width int64, scheme string) {
 	b.t.Helper()
-	b.emulate(width, height, scheme)
+	b.emulate(width, 600, scheme)
+	b.emulate(width, eval[int64](b, `document.scrollingElement.scrollHeight`), scheme)
 	ctx, cancel := context.WithTimeout(b.ctx, patience)
 	defer cancel()
 	picture, err := chromedp.Run(ctx, chromedp.CaptureScreenshot())

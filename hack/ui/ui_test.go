@@ -17,9 +17,9 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// row is the text of an election's part of the page.
+// row is the text of the part of the page for an election or a job.
 func row(name string) string {
-	return `([...document.querySelectorAll("#elections > li")].find(e => e.querySelector(".name").textContent === "` + name + `")?.innerText ?? "")`
+	return `([...document.querySelectorAll("#elections > li, #jobs > li")].find(e => e.querySelector(".name").textContent === "` + name + `")?.innerText ?? "")`
 }
 
 func TestPageShowsTheLeaderAndEveryChange(t *testing.T) {
@@ -134,15 +134,20 @@ func TestPageFitsPhonesAndIsReadableInLightAndDark(t *testing.T) {
 	b := newTab(t)
 	b.do(chromedp.Navigate(w.url))
 	b.await(`document.querySelector(".who")?.textContent === "worker-7d9f8c6b5-x2k4q"`)
+	b.expectFitAndContrast()
+}
+
+func (b *tab) expectFitAndContrast() {
+	b.t.Helper()
 	for _, scheme := range []string{"light", "dark"} {
 		for _, width := range []int64{320, 390, 768, 1280} {
 			b.emulate(width, 800, scheme)
 			if over := eval[int](b, `document.scrollingElement.scrollWidth - innerWidth`); over > 0 {
-				t.Errorf("%d pixels wide, the page is %d wider", width, over)
+				b.t.Errorf("%d pixels wide, the page is %d wider", width, over)
 			}
 		}
 		if worst := eval[contrast](b, lowestContrast); worst.Ratio < 4.5 { // WCAG 2, level AA
-			t.Errorf("%s: %q has a contrast of %.2f", scheme, worst.Text, worst.Ratio)
+			b.t.Errorf("%s: %q has a contrast of %.2f", scheme, worst.Text, worst.Ratio)
 		}
 	}
 }

@@ -53,6 +53,7 @@ type Election struct {
 
 	Advertised string        `json:"advertised,omitempty"` // by the leader
 	LastRun    *runs.Summary `json:"lastRun,omitempty"`    // of a job
+	IsJob      bool          `json:"isJob,omitempty"`      // the page shows it among the jobs
 	Group      string        `json:"group,omitempty"`      // of a shard
 
 	candidate.Rank // of the leader
@@ -128,8 +129,12 @@ func (l *log) add(s *State) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range s.Elections {
-		if !e.Unknown {
-			l.histories[e.Name] = l.histories[e.Name].withStored(e).with(e, s.Time)
+		switch h := l.histories[e.Name]; {
+		case e.Unknown:
+		case e.IsJob:
+			l.histories[e.Name] = h.withRuns(e)
+		default:
+			l.histories[e.Name] = h.withStored(e).with(e, s.Time)
 		}
 	}
 	l.state = s
@@ -142,19 +147,37 @@ func (h History) withStored(e Election) History {
 	if len(e.stored) == 0 {
 		return h
 	}
-	var terms []Term
-	for _, t := range e.stored {
-		terms = append(terms, Term{Leader: t.Identity, Epoch: t.Epoch, From: t.Start, To: t.End, Reason: t.Reason, stored: true})
-	}
+	terms := e.storedTerms()
 	for _, t := range h.Terms {
 		if !t.stored && t.Epoch > terms[len(terms)-1].Epoch {
 			terms = append(terms, t)
 		}
 	}
+	return h.replace(e.Name, terms)
+}
+
+// withRuns returns the runs that were read with the job e. Observed terms do not count, because a job also holds its lease to skip a tick.
+func (h History) withRuns(e Election) History {
+	if e.stored == nil {
+		return h
+	}
+	return h.replace(e.Name, e.storedTerms())
+}
+
+func (e Election) storedTerms() []Term {
+	terms := make([]Term, len(e.stored))
+	for i, t := range e.stored {
+		terms[i] = Term{Leader: t.Identity, Epoch: t.Epoch, From: t.Start, To: t.End, Reason: t.Reason, stored: true}
+	}
+	return terms
+}
+
+// replace returns h with these terms, and with a new version if they differ.
+func (h History) replace(name string, terms []Term) History {
 	if slices.Equal(terms, h.Terms) {
 		return h
 	}
-	return History{Name: e.Name, Terms: terms, version: h.version + 1}
+	return History{Name: name, Terms: terms, version: h.version + 1}
 }
 
 // with returns h after e was observed at the given time.

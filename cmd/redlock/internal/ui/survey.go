@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/backoff"
@@ -23,8 +24,8 @@ const (
 	// budget is the number of commands that each node gets in a readInterval, with those of scripts. It leaves room for the search.
 	budget = 260
 
-	// The commands of a read of a key, and of a history.
-	readCost, historyCost = 3, 7
+	// The commands of a read of a key, of what a job adds to that, and of a history.
+	readCost, jobCost, historyCost = 3, 2 * readCost, 7
 )
 
 // survey reads the state of the elections and nodes while somebody views the page. Many elections take turns.
@@ -100,12 +101,12 @@ func (s *survey) readSome(ctx context.Context, sorted []scan.Name, found map[sca
 			r = new(row)
 			s.rows[n] = r
 		}
-		few := len(sorted)*(3*readCost+historyCost) <= budget
+		few := len(sorted)*(2*readCost+jobCost+historyCost) <= budget
 		withHistory := few || known && (r.Leader == "" || !r.historyOf.is(r.Election))
 		for _, cost := range []struct {
 			commands int
 			due      bool
-		}{{readCost, true}, {readCost, len(s.each) > 0}, {readCost, found[n]&scan.Job != 0}, {1, found[n]&scan.Group != 0}, {historyCost, withHistory}} {
+		}{{readCost, true}, {readCost, len(s.each) > 0}, {jobCost, found[n]&scan.Job != 0}, {1, found[n]&scan.Group != 0}, {historyCost, withHistory}} {
 			if cost.due {
 				spent += cost.commands
 			}
@@ -115,13 +116,15 @@ func (s *survey) readSome(ctx context.Context, sorted []scan.Name, found map[sca
 }
 
 func (s *survey) readRow(ctx context.Context, r *row, n scan.Name, kind scan.Kind, withHistory bool) {
+	wasJob := r.IsJob
 	r.Election, r.read = s.readElection(ctx, n, kind), time.Now()
 	if r.Unknown {
+		r.IsJob = wasJob // it stays in its section
 		return
 	}
 	if withHistory {
 		var err error
-		if r.stored, err = election.History(ctx, s.cfg.Manager, n.Namespace, n.Name); err == nil || candidate.IsForbidden(err) {
+		if r.stored, err = s.readHistory(ctx, n, r.Election); err == nil || candidate.IsForbidden(err) {
 			r.historyOf = Term{Leader: r.Leader, Epoch: r.Epoch, since: r.Since}
 		}
 	}
@@ -141,6 +144,13 @@ func (s *survey) readRow(ctx context.Context, r *row, n scan.Name, kind scan.Kin
 	}
 }
 
+func (s *survey) readHistory(ctx context.Context, n scan.Name, e Election) ([]election.Term, error) {
+	if e.IsJob {
+		return job.Runs(ctx, s.cfg.Manager, candidate.KeysOf(n.Namespace, n.Name), e.LastRun)
+	}
+	return election.History(ctx, s.cfg.Manager, n.Namespace, n.Name)
+}
+
 func (s *survey) readElection(ctx context.Context, n scan.Name, kind scan.Kind) Election {
 	e, keys := Election{Name: n.Name}, candidate.KeysOf(n.Namespace, n.Name)
 	if s.cfg.AllNamespaces {
@@ -150,6 +160,8 @@ func (s *survey) readElection(ctx context.Context, n scan.Name, kind scan.Kind) 
 	if err == nil && kind&scan.Job != 0 {
 		e.LastRun, err = runs.Summarize(ctx, s.cfg.Manager, keys, h.Epoch)
 	}
+	// If an election has the name of a scheduled job, the page must say that the job is overdue.
+	e.IsJob = job.Is(e.LastRun, h) || e.LastRun != nil && e.LastRun.IsScheduled()
 	if e.Unknown = err != nil; e.Unknown || !h.Held() {
 		return e
 	}

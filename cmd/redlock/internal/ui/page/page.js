@@ -1,7 +1,13 @@
 // Shows what GET events tells. Names and identities are text that anybody may have written: they are set as text only.
+import { describeRun, showJob, showRuns } from "./jobs.js";
+import { duration, fill, isolate, set, short } from "./text.js";
+
 const find = (id) => document.getElementById(id);
 const rows = new Map(); // elements by the name of their election
-const groups = new Map(); // the same for groups of shards
+const jobs = new Map(); // the same for jobs
+const groups = new Map(); // and for groups of shards
+const histories = new Map(); // terms by name; they are sent only once
+const noTerms = [];
 const colors = new Map(); // by identity, in the order in which they come
 const byName = new Intl.Collator("en", { numeric: true }).compare;
 
@@ -17,7 +23,7 @@ function connect() {
   };
   events.addEventListener("terms", (e) => {
     const { name, terms } = parse(e.data);
-    rowOf(name).terms = terms;
+    histories.set(name, terms);
   });
   events.addEventListener("state", (e) => showState(parse(e.data)));
 }
@@ -28,31 +34,41 @@ function parse(json) {
   return JSON.parse(json, (_, v) => (typeof v === "string" ? v.replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, escape) : v));
 }
 
-// isolate keeps text in a right-to-left script from moving the words around it.
-function isolate(text) {
-  return `\u2068${text}\u2069`;
-}
-
 function showState(state) {
   const now = Date.parse(state.time);
   const span = Math.min(Math.max(now - Date.parse(state.opened), 10 * 60e3), 12 * 3600e3);
   find("namespace").textContent = state.namespace || "without namespace";
   find("axis").firstElementChild.textContent = `${duration(span)} ago`;
   showNodes(state.nodes, now);
-  for (const election of state.elections) {
+  const elections = state.elections.filter((e) => !e.isJob);
+  const allJobs = state.elections.filter((e) => e.isJob);
+  for (const election of elections) {
     showElection(rowOf(election.name), election, state.nodes, now, span);
   }
-  for (const group of state.groups ?? []) showGroup(group, state.elections.filter((e) => e.group === group.name));
-  for (const [known, present] of [[rows, state.elections], [groups, state.groups ?? []]]) {
+  for (const job of allJobs) {
+    const row = rowOf(job.name, jobs, "job");
+    showJob(row, job, now, announce);
+    filter(row);
+  }
+  for (const group of state.groups ?? []) showGroup(group, elections.filter((e) => e.group === group.name));
+  for (const [known, present] of [[rows, elections], [jobs, allJobs], [groups, state.groups ?? []]]) {
     const names = new Set(present.map((e) => e.name));
     for (const [name, row] of known) {
       if (names.has(name)) continue;
-      row.element.remove(); // its terms stay: they are sent only once
+      row.element.remove();
     }
   }
-  const top = [...state.elections.filter((e) => !e.group).map((e) => rows.get(e.name)), ...(state.groups ?? []).map((g) => groups.get(g.name))];
+  const top = [...elections.filter((e) => !e.group).map((e) => rows.get(e.name)), ...(state.groups ?? []).map((g) => groups.get(g.name))];
   arrange(find("elections"), top.sort((a, b) => byName(a.name, b.name)));
+  arrange(find("jobs"), allJobs.map((e) => jobs.get(e.name)).sort((a, b) => byName(a.name, b.name)));
+  find("jobs-section").hidden = allJobs.length === 0;
+  find("axis").hidden = allJobs.length > 0 && top.length === 0; // each job has its own
   showNote(state);
+}
+
+// announce tells a screen reader of a change.
+function announce(text) {
+  find("news").textContent = text;
 }
 
 // arrange moves only the rows that are out of place, so that the focus stays.
@@ -93,11 +109,10 @@ function showNodes(nodes, now) {
 function showElection(row, election, nodes, now, span) {
   const { leader, epoch, since, left, lease, unknown } = election;
   const late = left < lease / 2; // renewals are missing
-  const run = !unknown && !leader && election.lastRun; // of an idle job
-  row.element.className = unknown ? "unknown" : run ? (run.bad ? "failed" : "idle") : leader ? (late ? "late" : "") : "vacant";
-  const who = unknown ? "unknown" : run ? run.result : leader ? short(leader) : "nobody leads";
+  row.element.className = unknown ? "unknown" : leader ? (late ? "late" : "") : "vacant";
+  const who = unknown ? "unknown" : leader ? short(leader) : "nobody leads";
   if (row.who.textContent !== who && row.who.textContent !== "") {
-    find("news").textContent = `${election.name}: ${leader ? `${who} leads` : who}`;
+    announce(`${election.name}: ${leader ? `${who} leads` : who}`);
   }
   set(row.who, who);
   row.who.title = leader;
@@ -107,7 +122,6 @@ function showElection(row, election, nodes, now, span) {
   row.rankLine.classList.toggle("unable", Boolean(election.unable));
   const vacantSince = row.terms.at(-1)?.to;
   set(row.epoch, unknown ? "too few nodes answer"
-    : run ? (run.start ? `${duration(now - Date.parse(run.start))} ago on ${short(run.identity)}` : "")
     : leader ? [epoch && `epoch ${epoch}`, since && `for ${duration(now - Date.parse(since))}`].filter(Boolean).join(" ")
     : vacantSince ? `for ${duration(now - Date.parse(vacantSince))}` : "");
   row.bar.style.width = `${Math.min(100, (100 * left) / lease || 0)}%`;
@@ -121,12 +135,6 @@ function showElection(row, election, nodes, now, span) {
 
 function describeRank({ priority, pinned, unable }) {
   return [unable && "unable to work", priority && `priority ${priority}`, pinned && "pinned"].filter(Boolean).join(", ");
-}
-
-function describeRun(run) {
-  if (!run?.start) return "";
-  const took = run.end ? `, and took ${duration(Date.parse(run.end) - Date.parse(run.start))}` : "";
-  return `The last run began at ${new Date(run.start).toLocaleString()} on ${isolate(run.identity)}${took}: ${isolate(run.result)}.`;
 }
 
 // The rectangles stand where their times are, in seconds after the first one; the window moves over them.
@@ -161,36 +169,30 @@ function showTable(row, now) {
   }));
 }
 
-function fill(table, lines) {
-  table.replaceChildren(...lines.map((cells) => {
-    const line = document.createElement("tr");
-    line.append(...cells.map((text) => Object.assign(document.createElement("td"), { textContent: text })));
-    return line;
-  }));
-}
-
 function showNote({ elections, problem }) {
   const empty = elections.length ? "" : "There is no election in this namespace yet. It appears here when its first candidate begins.";
   find("note").hidden = !(problem || empty);
   set(find("note"), problem || empty);
-  const vacant = elections.filter((e) => !e.leader && (!e.lastRun || e.lastRun.bad)).length;
-  document.title = vacant ? `(${vacant}) Elections` : "Elections";
+  const troubled = elections.filter((e) => (e.isJob ? e.unknown || e.lastRun.bad : !e.leader)).length;
+  document.title = troubled ? `(${troubled}) Elections` : "Elections";
 }
 
-// rowOf returns the elements of an election or a group.
+// rowOf returns the elements of an election, a job or a group.
 function rowOf(name, known = rows, template = "election") {
   let row = known.get(name);
   if (!row) {
     const element = copy(template);
     const part = (selector) => element.querySelector(selector);
     row = {
-      name, element, terms: [],
+      name, element,
+      get terms() { return histories.get(name) ?? noTerms; },
       who: part(".who bdi"), swatch: part(".leader i"), epoch: part(".epoch"), rankLine: part(".rank"),
-      bar: part(".bar span"), seconds: part(".seconds"),
+      bar: part(".bar span"), seconds: part(".seconds"), next: part(".next"), axis: part(".axis span"),
       timeline: part(".timeline"), details: part("details"), detail: part(".detail"), table: part("tbody"),
     };
     part(".name bdi").textContent = part(".name").title = name;
     if (known === rows) row.details.addEventListener("toggle", () => showTable(row, Date.now()));
+    if (known === jobs) row.details.addEventListener("toggle", () => showRuns(row, Date.now()));
     known.set(name, row);
   }
   return row;
@@ -201,7 +203,7 @@ function filter(row) {
   row.element.hidden = !`${row.name} ${row.who.title}`.toLowerCase().includes(wanted);
 }
 
-find("filter").addEventListener("input", () => [...rows.values(), ...groups.values()].forEach(filter));
+find("filter").addEventListener("input", () => [...rows.values(), ...jobs.values(), ...groups.values()].forEach(filter));
 document.addEventListener("keydown", (e) => {
   const typing = document.activeElement === find("filter");
   if (e.key === "/" && !typing) {
@@ -209,7 +211,7 @@ document.addEventListener("keydown", (e) => {
     find("filter").focus();
   }
   if (e.key === "ArrowDown" || e.key === "ArrowUp") {
-    const lines = [...document.querySelectorAll("#elections summary")].filter((e) => e.checkVisibility());
+    const lines = [...document.querySelectorAll("main summary")].filter((e) => e.checkVisibility());
     const at = lines.indexOf(document.activeElement);
     const next = lines[at + (e.key === "ArrowDown" ? 1 : -1)];
     if (next && (at >= 0 || typing)) {
@@ -223,24 +225,7 @@ function copy(template) {
   return find(template).content.firstElementChild.cloneNode(true);
 }
 
-function set(element, text) {
-  if (element.textContent !== text) element.textContent = text;
-}
-
 function colorOf(identity) {
   if (!colors.has(identity)) colors.set(identity, `k${colors.size % 8}`);
   return colors.get(identity);
-}
-
-// short leaves out the random part that client-go's users append to the name of the host.
-function short(identity) {
-  return identity.replace(/_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/, "");
-}
-
-function duration(ms) {
-  const s = Math.max(0, Math.round(ms / 1000));
-  const [d, h, min] = [Math.floor(s / 86400), Math.floor(s / 3600) % 24, Math.floor(s / 60) % 60];
-  if (d) return `${d} d ${h} h`;
-  if (h) return `${h} h ${min} min`;
-  return min ? `${min} min` : `${s} s`;
 }
