@@ -43,8 +43,8 @@ func TestSuspendedTicksAreSkippedAndNotMissed(t *testing.T) {
 				if s := b.status(t); !s.Suspended || s.Problem != "" || s.Runs[0].Result != Succeeded {
 					t.Errorf("the status is %+v", s)
 				}
-				if a.metric("suspended") != 1 || a.metric("overdue_seconds") != 0 {
-					t.Error("the metrics do not show a suspended job")
+				if a.metric("suspended") != 1 || a.metric("overdue_seconds") != 0 || !w.hasLogged("is suspended") {
+					t.Error("the metrics or the log do not show a suspended job")
 				}
 				suspend(w, &job, false, a, b)
 				if s := a.status(t); s.Suspended || !s.NextTick.Equal(w.midnight.Add(4*time.Hour)) || a.metric("suspended") != 0 {

@@ -56,6 +56,20 @@ func TestLockDelayMissesNoTick(t *testing.T) {
 	}
 }
 
+func TestLockDelayDoesNotDelayAJobOfEveryMinute(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		r := w.start(0, w.job(aligned(time.Minute), 0))
+		w.sleepUntil(70 * time.Second)
+		for _, s := range w.servers {
+			s.Del("{/job}:term")
+		}
+		w.sleepUntil(121 * time.Second)
+		if w.wantRuns(time.Minute, 1, 2); r.metric("lateness_seconds") != 0 {
+			t.Errorf("the run is %v s late", r.metric("lateness_seconds"))
+		}
+	})
+}
+
 func TestTickSurvivesANewcomerThatFindsRedisEmpty(t *testing.T) {
 	for _, c := range []struct {
 		away   time.Duration // the only replica that remembers the job

@@ -84,9 +84,12 @@ func (w *worker) dueAt(r runs.LastRun) time.Time {
 
 var errOtherSchedule = errors.New("unless a deployment is changing it, give all replicas the same Schedule and TimeZone")
 
-// reportOtherSchedule logs once for each tick that this replica follows the schedule of another.
+// reportOtherSchedule logs once for each tick that this replica follows the schedule of another. It leaves time for an edit to
+// reach all replicas.
 func (w *worker) reportOtherSchedule(r runs.LastRun) {
-	if w.isOutdated(r) && !w.hasNextTick(r) && !(r.Next.Equal(w.known.Next) && r.ScheduledAt.Equal(w.known.ScheduledAt)) {
+	isOld := w.s.now().Sub(r.ScheduledAt) >= w.s.cfg.LeaseDuration
+	if w.isOutdated(r) && !w.hasNextTick(r) && isOld && !r.Through.Equal(w.reportedThrough) {
+		w.reportedThrough = r.Through
 		w.log.Error(errOtherSchedule, "A newer replica has another schedule, which counts",
 			"theirNextTick", r.Next, "theirZone", r.Zone, "ownNextTick", w.next(r.Through), "ownZone", w.zone())
 	}

@@ -41,6 +41,20 @@ func TestEditDuringARunLetsItEndAndRepeatsNothing(t *testing.T) {
 	})
 }
 
+func TestEditThatReachesAReplicaLateIsNoError(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		replicas := []*replica{w.start(0, w.job(hourly, 0)), w.start(0, w.job(hourly, 0))}
+		for _, r := range replicas {
+			time.Sleep(time.Second)
+			setOn(t, w.job(aligned(90*time.Minute), 0), r)
+		}
+		w.sleepUntil(100 * time.Minute)
+		if w.wantRuns(time.Minute, 90); w.hasLogged("error") {
+			t.Errorf("an error is logged: %s", &w.log)
+		}
+	})
+}
+
 func TestSettingTheSameJobAgainSendsNothingAndKeepsThePhase(t *testing.T) {
 	inBothModes(t, func(t *testing.T, w *world) {
 		r := w.start(0, w.job(Every(time.Hour), 0))

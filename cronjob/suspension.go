@@ -12,6 +12,15 @@ import (
 
 func (w *worker) isSuspended() bool { return w.Suspend || w.control.Suspension.IsOn }
 
+func (w *worker) noteSuspension(isSuspended bool) {
+	switch was := w.counts.suspended.Swap(isSuspended); {
+	case isSuspended && !was:
+		w.log.Info("The job is suspended: its ticks are skipped")
+	case was && !isSuspended:
+		w.log.Info("The job is resumed")
+	}
+}
+
 // readControl adds the latest requests to those that are known. r is the last run.
 func (w *worker) readControl(ctx context.Context, r runs.LastRun) error {
 	c, err := w.redis.ReadControl(ctx, r)

@@ -81,7 +81,7 @@ const (
 // awaitRun waits until the next run is due, or may have moved.
 func (w *worker) awaitRun(ctx context.Context) wakeReason {
 	due, lead := w.nextRun(), w.s.cfg.LeaseDuration+w.delayMargin()
-	if due.Sub(w.s.now()) > 2*lead {
+	if due.Sub(w.s.now()) > lead {
 		if reason := w.sleepUntil(ctx, due.Add(-lead)); reason != byTime {
 			return reason
 		}

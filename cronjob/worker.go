@@ -31,6 +31,8 @@ type worker struct {
 	known     runs.LastRun // the latest that it has read or made; it replaces one that Redis has lost
 	control   runs.Control // likewise
 	obstacles obstacles
+
+	reportedThrough time.Time // see reportOtherSchedule
 }
 
 func (s *Scheduler) settings() runs.Settings {
@@ -238,10 +240,11 @@ func (w *worker) note(r runs.LastRun) {
 	if !r.Tick.IsZero() && !r.Triggered {
 		w.counts.lateness.Store(int64(r.Start.Sub(r.Tick) - r.Offset))
 	}
-	var due time.Time
-	if r, _ = w.updated(r); !w.isSuspended() && !r.Suspend {
-		due = w.dueAt(r)
+	r, _ = w.updated(r)
+	due, isSuspended := w.dueAt(r), w.isSuspended() || r.Suspend
+	if isSuspended {
+		due = time.Time{}
 	}
 	w.counts.nextTick.Store(&due)
-	w.counts.suspended.Store(w.isSuspended() || r.Suspend)
+	w.noteSuspension(isSuspended)
 }

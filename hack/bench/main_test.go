@@ -53,7 +53,7 @@ func TestScenariosFillEveryColumn(t *testing.T) {
 		size.Only = regexp.MustCompile("hand-written|red")
 	}
 	for _, s := range scenario.All() {
-		if s.Name == "elections-handover-100" || s.Name == "cron-10000" { // when small, they equal their siblings
+		if s.Name == "elections-handover-100" || s.Name == "cron-10000" || s.Name == "cron-set-10000" { // when small, they equal their siblings
 			continue
 		}
 		t.Run(s.Name, func(t *testing.T) {

@@ -114,8 +114,7 @@ func (c *cronCluster) checkLogs() {
 	for _, r := range c.replicas {
 		for _, line := range r.lines() {
 			isStopping := strings.Contains(line.Err, "context canceled")
-			isBehind := strings.Contains(line.Msg, "has another schedule") // it has read Redis before an edit reached it
-			if line.Level == "ERROR" && !isStopping && !isBehind {
+			if line.Level == "ERROR" && !isStopping {
 				c.t.Errorf("replica %d has logged %+v", r.Pid(), line)
 			}
 		}

@@ -24,6 +24,34 @@ func (d dailyFrom) Next(t time.Time) time.Time {
 	return t.Add(24 * time.Hour)
 }
 
+// startReplicas runs three Schedulers, until stop is called.
+func startReplicas(ctx context.Context, t Task, jobs []cronjob.Job) (replicas []*cronjob.Scheduler, stop func(), err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	stop = func() { cancel(); running.Wait() }
+	for range 3 {
+		// Not package connect, whose check of the address would count as commands of idle jobs.
+		client := redis.NewClient(&redis.Options{Addr: t.Addr})
+		leases, err := redlock.NewSingle(client)
+		if err != nil {
+			stop()
+			return nil, nil, errors.Join(err, client.Close())
+		}
+		s, err := cronjob.New(cronjob.Config{Manager: leases}, jobs...)
+		if err != nil {
+			stop()
+			return nil, nil, errors.Join(err, leases.Close(), client.Close())
+		}
+		replicas = append(replicas, s)
+		running.Go(func() {
+			defer client.Close()
+			defer leases.Close()
+			_ = s.Run(ctx)
+		})
+	}
+	return replicas, stop, nil
+}
+
 // cronTick measures one tick of Count jobs on three replicas. They have the Patience to settle before it, and after it.
 func cronTick(ctx context.Context, t Task) (Result, error) {
 	tick := time.Now().Add(t.Patience).Round(0)
@@ -37,26 +65,11 @@ func cronTick(ctx context.Context, t Task) (Result, error) {
 			return nil
 		}}
 	}
-	ctx, stop := context.WithCancel(ctx)
-	var replicas sync.WaitGroup
-	defer func() { stop(); replicas.Wait() }()
-	for range 3 {
-		// Not package connect, whose check of the address would count as commands of idle jobs.
-		client := redis.NewClient(&redis.Options{Addr: t.Addr})
-		leases, err := redlock.NewSingle(client)
-		if err != nil {
-			return Result{}, errors.Join(err, client.Close())
-		}
-		s, err := cronjob.New(cronjob.Config{Manager: leases}, jobs...)
-		if err != nil {
-			return Result{}, errors.Join(err, leases.Close(), client.Close())
-		}
-		replicas.Go(func() {
-			defer client.Close()
-			defer leases.Close()
-			_ = s.Run(ctx)
-		})
+	_, stop, err := startReplicas(ctx, t, jobs)
+	if err != nil {
+		return Result{}, err
 	}
+	defer stop()
 	time.Sleep(time.Until(tick) - 100*time.Millisecond)
 	cpu := cpuTime()
 	time.Sleep(t.Patience)
@@ -66,4 +79,48 @@ func cronTick(ctx context.Context, t Task) (Result, error) {
 	}
 	idle, err := idleCommands(ctx, t)
 	return Result{Values: map[string]float64{"all started": float64(took.Load()), "cpu": float64(cpu), "idle commands": idle}}, err
+}
+
+// cronSet sets Count jobs one by one on three running replicas, which have the Patience to store them. Then it triggers Repeat of them.
+func cronSet(ctx context.Context, t Task) (Result, error) {
+	replicas, stop, err := startReplicas(ctx, t, nil)
+	if err != nil {
+		return Result{}, err
+	}
+	defer stop()
+	started := make(chan time.Time, t.Repeat)
+	job := cronjob.Job{Schedule: cronjob.Every(24 * time.Hour), Run: func(context.Context, time.Time, uint64) error {
+		started <- time.Now()
+		return nil
+	}}
+	cpu := cpuTime()
+	for i := range t.Count {
+		job.Name = fmt.Sprint("set-", i)
+		for _, s := range replicas {
+			if err := s.Set(job); err != nil {
+				return Result{}, err
+			}
+		}
+	}
+	time.Sleep(t.Patience)
+	cpu = cpuTime() - cpu
+	idle, err := idleCommands(ctx, t) // so nothing was left to do
+	if err != nil {
+		return Result{}, err
+	}
+
+	var slowest time.Duration
+	for i := range t.Repeat {
+		called := time.Now()
+		if err := replicas[0].Trigger(ctx, fmt.Sprint("set-", i*t.Count/t.Repeat)); err != nil {
+			return Result{}, err
+		}
+		select {
+		case start := <-started:
+			slowest = max(slowest, start.Sub(called))
+		case <-time.After(t.Patience):
+			return Result{}, errors.New("a trigger has begun no run")
+		}
+	}
+	return Result{Values: map[string]float64{"cpu": float64(cpu), "idle commands": idle, "trigger": float64(slowest)}}, nil
 }

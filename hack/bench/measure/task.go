@@ -52,6 +52,7 @@ var kinds = map[string]func(context.Context, Task) (Measurement, error){
 	"elections":  startElections,
 	"renewals":   inOne(renewalsAndHandovers),
 	"cron":       inOne(cronTick),
+	"cron-set":   inOne(cronSet),
 	"succession": inOne(succession),
 }
 

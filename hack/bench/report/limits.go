@@ -48,6 +48,12 @@ var limits = []limit{
 		figure: figure{"cron-10000", contender.Ours, "CPU"},
 		most:   12, of: figure{"cron-1000", contender.Ours, "CPU"},
 	},
+	{
+		figure: figure{"cron-set-10000", contender.Ours, "CPU"},
+		most:   12, of: figure{"cron-set-1000", contender.Ours, "CPU"},
+	},
+	{figure: figure{"cron-set-10000", contender.Ours, "slowest trigger"}, most: 100 * ms},
+	{figure: figure{"cron-set-10000", contender.Ours, "idle commands"}, most: 0},
 }
 
 const (

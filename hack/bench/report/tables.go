@@ -42,6 +42,9 @@ var ownRows = []row{
 	{"memory of each of them", figure{"slow-elections", contender.OursElection, "memory"}},
 	{"1000 jobs on one tick have all started after", figure{"cron-1000", contender.Ours, "all started after"}},
 	{"10 000 jobs on one tick have all started after", figure{"cron-10000", contender.Ours, "all started after"}},
+	{"CPU time to set 1000 jobs one by one, and to store them", figure{"cron-set-1000", contender.Ours, "CPU"}},
+	{"the same for 10 000 jobs", figure{"cron-set-10000", contender.Ours, "CPU"}},
+	{"from a trigger to its run among them, the slowest of 60", figure{"cron-set-10000", contender.Ours, "slowest trigger"}},
 }
 
 // parts returns the generated parts of the page, by the names in their marks.

@@ -44,6 +44,7 @@ func (ls *Listener) serve(ctx context.Context) (again bool) {
 	defer idleTimer.Stop()
 	poolTicker := time.NewTicker(poolInterval)
 	defer poolTicker.Stop()
+	var pace poolPace
 	pinged, delay := false, minRetryDelay
 	ping := func() {
 		if !pinged {
@@ -63,6 +64,9 @@ func (ls *Listener) serve(ctx context.Context) (again bool) {
 				_ = sub.Unsubscribe(noReconnect, unsubscribeFrom...)
 			}
 			idleTimer.Reset(idleTimeout)
+			if pace.wake() {
+				poolTicker.Reset(poolInterval)
+			}
 		case r, ok := <-messages:
 			if !ok {
 				return false
@@ -84,9 +88,11 @@ func (ls *Listener) serve(ctx context.Context) (again bool) {
 		case <-ls.checkRequested:
 			ping()
 		case <-poolTicker.C:
-			if hasSwitchedServer(before, ls.poolStats()) {
+			now := ls.poolStats()
+			if hasSwitchedServer(before, now) {
 				return true
 			}
+			poolTicker.Reset(pace.next(now))
 		case <-pingTimer.C:
 			if pinged {
 				return true
@@ -96,24 +102,6 @@ func (ls *Listener) serve(ctx context.Context) (again bool) {
 			return false
 		}
 	}
-}
-
-// poolStats returns what the client knows of its connections.
-func (ls *Listener) poolStats() redis.PoolStats {
-	if c, ok := ls.client.(interface{ PoolStats() *redis.PoolStats }); ok {
-		return *c.PoolStats()
-	}
-	return redis.PoolStats{}
-}
-
-// hasSwitchedServer reports whether a client has closed as many connections as it had before. A Sentinel client closes all of
-// them when another server becomes the primary, but keeps its subscriptions. The old primary still answers these, and
-// publishes no release.
-func hasSwitchedServer(before, now redis.PoolStats) bool {
-	had, closed := before.TotalConns, now.StaleConns-before.StaleConns
-	before, now = transport.PipelinePool(before), transport.PipelinePool(now)
-	had, closed = had+before.TotalConns, closed+now.StaleConns-before.StaleConns
-	return closed > 0 && closed >= had
 }
 
 // subscribe returns a subscription to channels, or nil. If it could not be made, its first use fails.
