@@ -25,13 +25,14 @@ func (w *worker) noteSuspension(isSuspended bool) {
 func (w *worker) readControl(ctx context.Context, r runs.LastRun) error {
 	c, err := w.redis.ReadControl(ctx, r)
 	w.control = w.control.Merge(c).Since(w.Since)
-	if !candidate.IsForbidden(err) {
-		return err
+	if candidate.IsForbidden(err) {
+		err = nil
+		w.s.askForRights.Do(func() {
+			w.log.Info("The Redis user lacks rights: jobs ignore suspend, resume and trigger", "allow", "~{"+w.name+"}*")
+		})
 	}
-	w.s.askForRights.Do(func() {
-		w.log.Info("The Redis user lacks rights: jobs ignore suspend, resume and trigger", "allow", "~{"+w.name+"}*")
-	})
-	return nil
+	w.hasControl = err == nil
+	return err
 }
 
 // updated returns r with this replica's schedule and the latest suspension, and reports whether that differs from r.

@@ -60,10 +60,11 @@ func (w *worker) listen(ctx context.Context, watch *redlock.Watch, job string) {
 	}
 }
 
-// dropNotices is for a worker that is about to read what they announce.
-func (w *worker) dropNotices() {
+// takeNotice is for a worker that is about to read what it announces.
+func (w *worker) takeNotice() {
 	select {
 	case <-w.notices:
+		w.hasControl = false
 	default:
 	}
 }
@@ -125,6 +126,7 @@ func (w *worker) sleepUntil(ctx context.Context, t time.Time) wakeReason {
 				return byEdit
 			}
 		case <-w.notices:
+			w.hasControl = false
 			return byNotice
 		case <-ctx.Done():
 			return byStop
@@ -150,6 +152,7 @@ func (w *worker) awaitRetry(ctx context.Context, err error, retries int) {
 	select {
 	case <-time.After(backoff.Jittered(pause)):
 	case <-notices:
+		w.hasControl = false
 	case <-ctx.Done():
 	}
 }

@@ -26,11 +26,12 @@ type worker struct {
 	log     logr.Logger
 	counts  counts
 
-	began     time.Time
-	offset    time.Duration
-	known     runs.LastRun // the latest that it has read or made; it replaces one that Redis has lost
-	control   runs.Control // likewise
-	obstacles obstacles
+	began      time.Time
+	offset     time.Duration
+	known      runs.LastRun // the latest that it has read or made; it replaces one that Redis has lost
+	control    runs.Control // likewise
+	hasControl bool         // no notice has come since control was read
+	obstacles  obstacles
 
 	reportedThrough time.Time // see reportOtherSchedule
 }
@@ -67,7 +68,6 @@ func (w *worker) loop(ctx, work context.Context) error {
 	var logged time.Time
 	for retries, woken := 0, byTime; ctx.Err() == nil; {
 		w.applyPending()
-		w.dropNotices()
 		err := w.step(ctx, work)
 		var reason error
 		if woken != byNotice || !w.isIdle() { // an outage between two ticks does not block the job
@@ -111,6 +111,7 @@ func (w *worker) step(ctx, work context.Context) error {
 
 // claim takes the lease if something is due, and records the start of a run. The caller releases the term, also after an error.
 func (w *worker) claim(ctx context.Context) (*candidate.Term, error) {
+	w.takeNotice()
 	if due, err := w.read(ctx); !due {
 		return nil, err
 	}
@@ -124,6 +125,7 @@ func (w *worker) claim(ctx context.Context) (*candidate.Term, error) {
 	if err != nil {
 		return nil, err
 	}
+	w.hasControl = false // a notice may have been lost
 	if due, err := w.read(ctx); !due {
 		return term, err
 	}
@@ -213,7 +215,7 @@ func (w *worker) read(ctx context.Context) (due bool, err error) {
 		w.known = runs.LastRun{}
 	}
 	r, err := w.redis.Read(ctx)
-	if err == nil {
+	if err == nil && !w.hasControl {
 		err = w.readControl(ctx, r)
 	}
 	if err != nil || isAhead(w.known, r) {
