@@ -69,7 +69,7 @@ func (s *Scheduler) readStatus(ctx context.Context, name string) (Status, error)
 	if err != nil || sum == nil || job.isAfter(sum.LastRun) {
 		return Status{Suspended: job.Suspend}, err
 	}
-	terms, err := s.cfg.Manager.History(ctx, keys.Lease, keys.Fence)
+	terms, err := sum.History(ctx, s.cfg.Manager, keys)
 	if err != nil && !candidate.IsForbidden(err) {
 		return Status{}, err
 	}
@@ -92,7 +92,7 @@ func runsOf(last *runs.Summary, terms []redlock.Term) (all []Run) {
 		return nil
 	}
 	for _, t := range terms {
-		if t.Epoch < last.Fence && !t.Start.Before(last.Since) {
+		if t.Epoch < last.Fence {
 			all = append(all, Run{Fence: t.Epoch, Identity: t.Identity, Start: t.Start, End: t.End, Result: resultOf(t.Reason)})
 		}
 	}

@@ -3,6 +3,7 @@ package runs
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
@@ -99,9 +100,16 @@ func (s *Summary) problem(c Control, held uint64, now time.Time) string {
 // History returns the terms of a job or an election, the oldest first. The reason of a run of package cronjob is its Outcome, or
 // Interrupted.
 func History(ctx context.Context, m *redlock.Manager, keys candidate.Keys) ([]redlock.Term, error) {
+	r, _ := Read(ctx, m, keys.LastRun) // the user of an election has no right to it
+	return r.History(ctx, m, keys)
+}
+
+// History is the function History for a caller that has read the last run.
+func (r LastRun) History(ctx context.Context, m *redlock.Manager, keys candidate.Keys) ([]redlock.Term, error) {
 	counter := keys.Epoch
-	if r, err := Read(ctx, m, keys.LastRun); err == nil && r.IsScheduled() {
+	if r.IsScheduled() {
 		counter = keys.Fence
 	}
-	return m.History(ctx, keys.Lease, counter)
+	terms, err := m.History(ctx, keys.Lease, counter)
+	return slices.DeleteFunc(terms, func(t redlock.Term) bool { return t.Start.Before(r.Since) }), err // those of a former job
 }

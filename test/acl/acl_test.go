@@ -45,8 +45,8 @@ func rulesOf(t *testing.T, line int) []string {
 		t.Fatal(err)
 	}
 	lines := regexp.MustCompile(`(?m)^ACL SETUSER `+user+` (.*)$`).FindAllSubmatch(guide, -1)
-	if len(lines) != 4 {
-		t.Fatalf("docs/acl.md shows %d times ACL SETUSER, want 4", len(lines))
+	if len(lines) != 5 {
+		t.Fatalf("docs/acl.md shows %d times ACL SETUSER, want 5", len(lines))
 	}
 	return strings.Fields(string(lines[line][1]))
 }

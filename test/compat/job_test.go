@@ -1,0 +1,64 @@
+//go:build compat
+
+package compat
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ndyakov/go-redlock/cronjob"
+	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+func TestLastRunOfAReleaseIsReadWholeAndItsProcessesIgnoreRequests(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, release version) {
+		if !release.has("cronjob") {
+			return
+		}
+		j := newJournal(t, "redis://"+redistest.Start(t).Addr())
+		leave := j.join(release, "cronjob", "old")
+		j.awaitRuns(2)
+		leave()
+		var old struct {
+			Tick, Start, End, LastSuccess time.Time
+			Fence                         uint64
+		}
+		_, stored, _ := strings.Cut(j.client().Get(t.Context(), "{"+namespace+"/"+job+"}:last-run").Val(), ":")
+		check(t, json.Unmarshal([]byte(stored), &old))
+
+		m, err := redlock.NewSingle(j.client(), redlock.Config{OperationTimeout: 2 * time.Second})
+		check(t, err)
+		defer m.Close()
+		jobs, err := cronjob.New(cronjob.Config{Manager: m, Namespace: namespace}, cronjob.Job{
+			Name: job, Schedule: cronjob.Every(200 * time.Millisecond),
+			Run: func(context.Context, time.Time, uint64) error {
+				t.Error("the present version runs a suspended job")
+				return nil
+			},
+		})
+		check(t, err)
+		check(t, jobs.Suspend(t.Context(), job))
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		running.Go(func() { _ = jobs.Run(ctx) })
+		var s cronjob.Status
+		await(t, "the present version has stored the job", func() bool {
+			s, err = jobs.Status(t.Context(), job)
+			return err == nil && s.Suspended
+		})
+		stop()
+		running.Wait()
+		if r := s.Runs[0]; r.Identity != "old" || r.Fence != old.Fence || r.Result != cronjob.Succeeded || !r.Start.Equal(old.Start) ||
+			!r.End.Equal(old.End) || !s.LastTick.Equal(old.Tick) || !s.LastSuccess.Equal(old.LastSuccess) {
+			t.Errorf("the status is %+v, and the release has stored %s", s, stored)
+		}
+
+		j.join(release, "cronjob", "again")
+		j.awaitRuns(2)
+	})
+}
