@@ -54,7 +54,10 @@ func offsetOf(name string, spread time.Duration) time.Duration {
 // withNextTick returns r with the next tick of this replica's schedule.
 func (w *worker) withNextTick(r runs.LastRun) runs.LastRun {
 	r.Next, r.Offset, r.Zone, r.ScheduledAt = w.next(r.Through), w.offset, w.zone(), w.began
-	r.Since, r.Suspend = w.Since.Round(0), w.Suspend
+	r.Suspend = w.Suspend
+	if w.Since.After(r.Since) { // this replica may still have a former job
+		r.Since = w.Since.Round(0)
+	}
 	return r
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 )
 
 func setOn(t *testing.T, job Job, replicas ...*replica) {
@@ -118,6 +119,28 @@ func TestNewJobWithAnOldNameHasNoPast(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestReplicaThatStillHasTheFormerJobDoesNotStoreItAgain(t *testing.T) { // each write would wake the other one, without end
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(hourly, 0)
+		a, b := w.start(0, job), w.start(0, job)
+		w.sleepUntil(70 * time.Minute)
+		for _, r := range []*replica{a, b} {
+			r.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, time.Millisecond) })
+		}
+		before := a.changes.Load()
+		job.Since = time.Now()
+		setOn(t, job, a)
+		time.Sleep(time.Second)
+		if n, s := a.changes.Load()-before, b.status(t); n > 5 || len(s.Runs) != 0 {
+			t.Errorf("after %d changes the status is %+v", n, s)
+		}
+		w.sleepUntil(130 * time.Minute)
+		if w.wantRuns(time.Hour, 1, 2); len(a.status(t).Runs) != 1 || w.hasLogged("error") {
+			t.Errorf("the status is %+v\n%s", a.status(t), &w.log)
+		}
+	})
 }
 
 func TestTickJustAfterSinceRunsThoughNoReplicaKnewTheJob(t *testing.T) {

@@ -81,5 +81,10 @@ func isFinal(r runs.LastRun) bool { return r.Outcome != runs.Running && r.RetryA
 
 // isRecreated reports whether a newcomer has made r because Redis had lost former, and no tick has passed in it since.
 func isRecreated(r, former runs.LastRun) bool {
-	return r.Outcome == "" && r.LastMissed.IsZero() && !former.Through.IsZero() && r.Created.After(former.Created)
+	return r.Outcome == "" && r.LastMissed.IsZero() && isSameJob(r, former) && r.Created.After(former.Created)
+}
+
+// isSameJob reports whether r is for the same job as former, and not for a later one with its name.
+func isSameJob(r, former runs.LastRun) bool {
+	return !former.Through.IsZero() && !r.Since.After(former.Through)
 }

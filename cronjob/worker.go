@@ -221,7 +221,7 @@ func (w *worker) read(ctx context.Context) (due bool, err error) {
 	if err != nil || isAhead(w.known, r) {
 		return err == nil, err
 	}
-	if !w.known.Through.IsZero() && r.Created.After(w.known.Through) {
+	if isSameJob(r, w.known) && r.Created.After(w.known.Through) {
 		w.noteMissed(errForgotten, w.plan(runs.LastRun{Next: w.known.Next}, r.Created.Add(1), r.Created))
 	}
 	w.reportOtherSchedule(r)
