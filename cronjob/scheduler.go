@@ -97,7 +97,7 @@ func (s *Scheduler) job(name string) (_ Job, isSet bool) {
 	return j, isSet
 }
 
-// inTurn calls talk when fewer than the most jobs are talking to Redis, unless ctx ends first.
+// inTurn waits for one of s.turns, and calls talk with it. It gives up when ctx ends.
 func (s *Scheduler) inTurn(ctx context.Context, talk func() error) error {
 	select {
 	case s.turns <- struct{}{}:

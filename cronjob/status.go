@@ -96,11 +96,9 @@ func runsOf(last *runs.Summary, terms []redlock.Term) (all []Run) {
 			all = append(all, Run{Fence: t.Epoch, Identity: t.Identity, Start: t.Start, End: t.End, Result: resultOf(t.Reason)})
 		}
 	}
-	r := Run{Fence: last.Fence, Identity: last.Identity, Start: last.Start, End: last.End, Result: Result(last.Outcome), Error: last.Error}
-	if r.Result == Running && !last.IsRunning {
-		r.Result = Interrupted
-	}
-	return append(all, r)
+	return append(all, Run{
+		Fence: last.Fence, Identity: last.Identity, Start: last.Start, End: last.End, Result: Result(last.LastOutcome()), Error: last.Error,
+	})
 }
 
 func resultOf(reason redlock.EndReason) Result {

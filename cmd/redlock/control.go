@@ -53,16 +53,13 @@ type request func(context.Context, target) (outcome string, err error)
 func (g *globals) withJob(send request, cmd *cobra.Command) *cobra.Command {
 	cmd.Args, cmd.ValidArgsFunction = cobra.ExactArgs(1), g.completeJob
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		t, err := newTarget(g.namespace, args[0])
-		if err != nil {
-			return usageError(err)
-		}
-		c, err := g.open(cmd.Context())
+		c, keys, err := g.openFor(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
 		defer c.Close()
-		if err := t.read(cmd.Context(), c.Manager); err != nil {
+		t := target{namespace: g.namespace, name: args[0], keys: keys, manager: c.Manager}
+		if err := t.read(cmd.Context()); err != nil {
 			return err
 		}
 		outcome, err := send(cmd.Context(), t)

@@ -47,11 +47,7 @@ The exit code is 0 only if it succeeds on every node; it is safe to repeat.`,
 			if floor >= math.MaxInt64 {
 				return usageError(fmt.Errorf("--raise is %d: it must be below %d, the highest epoch", floor, int64(math.MaxInt64)))
 			}
-			keys, err := candidate.NewKeys(g.namespace, args[0])
-			if err != nil {
-				return usageError(err)
-			}
-			c, err := g.open(cmd.Context())
+			c, keys, err := g.openFor(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}

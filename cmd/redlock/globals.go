@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 // globals has the flags that all subcommands share. Each subcommand has its own file with a constructor, newXCommand(g
@@ -103,4 +104,14 @@ func (g *globals) setLogLevel(name string) error {
 // warn logs a warning at any log level.
 func (g *globals) warn(text string) {
 	_ = logr.ToSlogHandler(g.log).Handle(context.Background(), slog.NewRecord(time.Now(), slog.LevelWarn, text, 0))
+}
+
+// openFor is open for a command that takes one name, whose keys it checks first.
+func (g *globals) openFor(ctx context.Context, name string) (*conn.Connection, candidate.Keys, error) {
+	keys, err := candidate.NewKeys(g.namespace, name)
+	if err != nil {
+		return nil, keys, usageError(err)
+	}
+	c, err := g.open(ctx)
+	return c, keys, err
 }

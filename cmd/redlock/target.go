@@ -13,21 +13,16 @@ import (
 type target struct {
 	namespace, name string
 	keys            candidate.Keys
+	manager         *redlock.Manager
 
 	// Set by read.
-	manager *redlock.Manager
 	holder  candidate.Holder
 	last    runs.LastRun
 	control runs.Control
 }
 
-func newTarget(namespace, name string) (target, error) {
-	keys, err := candidate.NewKeys(namespace, name)
-	return target{namespace: namespace, name: name, keys: keys}, err
-}
-
-func (t *target) read(ctx context.Context, m *redlock.Manager) (err error) {
-	t.manager = m
+func (t *target) read(ctx context.Context) (err error) {
+	m := t.manager
 	t.holder, _ = candidate.Read(ctx, m, t.keys) // it only makes the answer more precise
 	if t.last, err = runs.Read(ctx, m, t.keys.LastRun); err == nil {
 		t.control, err = runs.ReadControl(ctx, m, t.keys, t.last)

@@ -33,11 +33,7 @@ what it advertises changes. Nothing is shown while Redis cannot be reached.`,
 			if !ok {
 				return usageError(fmt.Errorf("--output is %q: it can be text or json", format))
 			}
-			keys, err := candidate.NewKeys(g.namespace, args[0])
-			if err != nil {
-				return usageError(err)
-			}
-			c, err := g.open(cmd.Context())
+			c, keys, err := g.openFor(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}

@@ -105,7 +105,7 @@ func nowOrAfter(times ...time.Time) time.Time {
 	return latest
 }
 
-// requestTime bounds a request, and is the TTL of its lock.
+// requestTime is the TTL of the lock of a request.
 const requestTime = 10 * time.Second
 
 func request(ctx context.Context, m *redlock.Manager, keys candidate.Keys, apply change) error {

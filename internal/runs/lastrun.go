@@ -22,7 +22,7 @@ const (
 	Failed    Outcome = "failed"
 	Ended     Outcome = "ended" // its result is unknown
 
-	// Interrupted stands only in the history. The last run stays Running, so that it is taken over.
+	// Interrupted is never stored in the last run, which stays Running so that it is taken over.
 	Interrupted Outcome = "interrupted"
 )
 

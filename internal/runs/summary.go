@@ -66,6 +66,14 @@ func summarize(r LastRun, c Control, held uint64, now time.Time) *Summary {
 	return s
 }
 
+// LastOutcome is the Outcome of the last run, or Interrupted if that is Running without its lease.
+func (s *Summary) LastOutcome() Outcome {
+	if s.Outcome == Running && !s.IsRunning {
+		return Interrupted
+	}
+	return s.Outcome
+}
+
 const (
 	// overdueAfter allows for clocks that differ, and for a lock delay.
 	overdueAfter = time.Minute
@@ -76,7 +84,7 @@ const (
 // problem says why the job is not running as it should, or returns "".
 func (s *Summary) problem(c Control, held uint64, now time.Time) string {
 	switch isOverdue := !s.NextRun.IsZero() && now.Sub(s.NextRun) > overdueAfter; {
-	case s.Outcome == Running && !s.IsRunning:
+	case s.LastOutcome() == Interrupted:
 		return "interrupted: its process died, stopped or lost the lease"
 	case isOverdue && s.IsRunning:
 		return "overdue: the tick of " + s.Next.Format(tickLayout) + " waits for this run"
@@ -97,14 +105,7 @@ func (s *Summary) problem(c Control, held uint64, now time.Time) string {
 	}
 }
 
-// History returns the terms of a job or an election, the oldest first. The reason of a run of package cronjob is its Outcome, or
-// Interrupted.
-func History(ctx context.Context, m *redlock.Manager, keys candidate.Keys) ([]redlock.Term, error) {
-	r, _ := Read(ctx, m, keys.LastRun) // the user of an election has no right to it
-	return r.History(ctx, m, keys)
-}
-
-// History is the function History for a caller that has read the last run.
+// History returns the terms of the job, the oldest first. The reason of a run of package cronjob is its Outcome, or Interrupted.
 func (r LastRun) History(ctx context.Context, m *redlock.Manager, keys candidate.Keys) ([]redlock.Term, error) {
 	counter := keys.Epoch
 	if r.IsScheduled() {

@@ -26,7 +26,7 @@ func Is(last *runs.Summary, h candidate.Holder) bool {
 // Runs returns the runs of a job, the oldest first. If the job keeps no history, or the Redis user may not read it, that is only
 // the last one.
 func Runs(ctx context.Context, m *redlock.Manager, keys candidate.Keys, last *runs.Summary) ([]redlock.Term, error) {
-	terms, err := runs.History(ctx, m, keys)
+	terms, err := last.History(ctx, m, keys)
 	if err != nil && !candidate.IsForbidden(err) {
 		return nil, err
 	}
@@ -44,12 +44,9 @@ func termOf(last *runs.Summary) redlock.Term {
 	if last.IsRunning {
 		return t
 	}
-	t.End, t.Reason = t.Start, redlock.EndReason(last.Outcome)
+	t.End, t.Reason = t.Start, redlock.EndReason(last.LastOutcome())
 	if !last.End.IsZero() {
 		t.End = last.End.Local()
-	}
-	if last.Outcome == runs.Running {
-		t.Reason = redlock.EndReason(runs.Interrupted)
 	}
 	return t
 }
