@@ -108,6 +108,8 @@ func cronSet(ctx context.Context, t Task) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	values := map[string]float64{"cpu": float64(cpu), "idle commands": idle, "peak memory": peakMemory()}
+	values["memory"] = liveMemory() / float64(t.Count*len(replicas))
 
 	var slowest time.Duration
 	for i := range t.Repeat {
@@ -122,5 +124,6 @@ func cronSet(ctx context.Context, t Task) (Result, error) {
 			return Result{}, errors.New("a trigger has begun no run")
 		}
 	}
-	return Result{Values: map[string]float64{"cpu": float64(cpu), "idle commands": idle, "trigger": float64(slowest)}}, nil
+	values["trigger"] = float64(slowest)
+	return Result{Values: values}, nil
 }

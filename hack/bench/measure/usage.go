@@ -23,6 +23,18 @@ func cpuTime() time.Duration {
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
 }
 
+// peakMemory returns the largest resident size that the process has had.
+func peakMemory() float64 {
+	var r syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {
+		return 0
+	}
+	if runtime.GOOS == "darwin" { // in bytes there, and in KiB elsewhere
+		return float64(r.Maxrss)
+	}
+	return float64(r.Maxrss) * 1024
+}
+
 // liveMemory returns the live heap and the stacks. A garbage collection shrinks stacks only by half, and the contents of a pool
 // survive one.
 func liveMemory() float64 {

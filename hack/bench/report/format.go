@@ -38,7 +38,10 @@ func (u Unit) Format(v float64) string {
 		if v < 10<<10 {
 			return fmt.Sprintf("%.1f KiB", v/1024)
 		}
-		return fmt.Sprintf("%.0f KiB", v/1024)
+		if v < 10<<20 {
+			return fmt.Sprintf("%.0f KiB", v/1024)
+		}
+		return fmt.Sprintf("%.0f MiB", v/(1<<20))
 	case Fraction:
 		return fmt.Sprintf("%.*f", digits(v), v)
 	default:

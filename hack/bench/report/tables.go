@@ -44,6 +44,8 @@ var ownRows = []row{
 	{"10 000 jobs on one tick have all started after", figure{"cron-10000", contender.Ours, "all started after"}},
 	{"CPU time to set 1000 jobs one by one, and to store them", figure{"cron-set-1000", contender.Ours, "CPU"}},
 	{"the same for 10 000 jobs", figure{"cron-set-10000", contender.Ours, "CPU"}},
+	{"memory of each of them on each replica, while it is idle", figure{"cron-set-10000", contender.Ours, "memory"}},
+	{"memory of the three replicas at the peak", figure{"cron-set-10000", contender.Ours, "peak memory"}},
 	{"from a trigger to its run among them, the slowest of 60", figure{"cron-set-10000", contender.Ours, "slowest trigger"}},
 }
 

@@ -25,7 +25,12 @@ func cronScenarios() (all []*Scenario) {
 			Task: func(Size) measure.Task {
 				return measure.Task{Kind: "cron-set", Count: jobs, Repeat: 20, Patience: patience, Idle: 2 * time.Second}
 			},
-			Columns: []report.Column{cpu, idle, {Head: "slowest trigger", Key: "trigger", How: report.Worst, Unit: report.Time}},
+			Columns: []report.Column{
+				cpu, idle,
+				{Head: "slowest trigger", Key: "trigger", How: report.Worst, Unit: report.Time},
+				{Head: "memory", Key: "memory", How: report.Median, Unit: report.Bytes},
+				{Head: "peak memory", Key: "peak memory", How: report.Median, Unit: report.Bytes},
+			},
 		})
 	}
 	return all
