@@ -21,10 +21,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Schedule gives the ticks of a job. The parser of github.com/robfig/cron/v3 returns one.
+// Schedule gives the ticks of a job. Use Parse or Every, or write your own.
 type Schedule interface {
 	// Next returns the first tick after a time, or the zero Time if there is none. It must not depend on anything else.
 	Next(time.Time) time.Time
@@ -47,8 +48,8 @@ type Job struct {
 	TimeZone *time.Location
 
 	// Run does the work of the tick that was scheduled for this time. fence is higher for each run: send it with every write. The
-	// context ends when the lease is lost (with election.ErrLost), at the Timeout, and after the TerminationGracePeriod. A run that
-	// fails or panics is not repeated without Retries, and the text of its error is stored in Redis.
+	// context ends when the lease is lost (with election.ErrLost), by Stop (with ErrStopped), at the Timeout, and after the
+	// TerminationGracePeriod. A run that fails or panics is not repeated without Retries, and the text of its error is stored in Redis.
 	Run func(ctx context.Context, scheduled time.Time, fence uint64) error
 
 	// StartingDeadline is how late a tick may begin. Of several that are due, only the latest runs. Default: 1h.
@@ -101,9 +102,9 @@ type Config struct {
 	// FenceFloor returns a number that the next fencing token of a job must exceed. See redlock.WithFenceFloor.
 	FenceFloor func(ctx context.Context, job string) (uint64, error)
 
-	// OnChange is called with the name of a job whose Status may have changed, on whichever replica: when a run begins or ends, and
-	// when the job is suspended, resumed, triggered or rescheduled. Use it to wake a reconciler. Calls come one after the other while
-	// Run runs, and delay no job. Each must return when ctx ends.
+	// OnChange is called with the name of a job whose Status may have changed, on whichever replica: when a run begins or ends, when
+	// the job is suspended, resumed, triggered or rescheduled, and when its Problem changes. Use it to wake a reconciler. Calls come
+	// one after the other while Run runs, and delay no job. Each must return when ctx ends.
 	OnChange func(ctx context.Context, job string)
 
 	// Logger gets failed runs and missed ticks as errors, and each run at level 1. Default: the logger of package slog.
@@ -137,6 +138,10 @@ func (c *Config) complete() error {
 	return nil
 }
 
+func (c *Config) settings() runs.Settings {
+	return runs.Settings{Manager: c.Manager, Namespace: c.Namespace, Identity: c.Identity, Expiry: c.LeaseDuration, FenceFloor: c.FenceFloor}
+}
+
 const maxDelay = 366 * 24 * time.Hour
 
 func (j *Job) complete() error {
@@ -146,7 +151,7 @@ func (j *Job) complete() error {
 	case !isTidy(j.Name):
 		return invalid("Name", strconv.Quote(j.Name), "it must be valid UTF-8 without white space around it")
 	case j.Schedule == nil:
-		return invalid("Schedule", "nil", "give Every, or the result of a parser")
+		return invalid("Schedule", "nil", "give Every, or the result of Parse")
 	case j.Run == nil:
 		return invalid("Run", "nil", "give the function of the job")
 	case j.StartingDeadline != 0 && j.StartingDeadline < time.Second:

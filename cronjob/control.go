@@ -8,7 +8,6 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
-	"github.com/ndyakov/go-redlock/redlock"
 )
 
 // Suspend lets all replicas skip the ticks of a job until Resume. They do not count as missed. A run that has begun ends normally.
@@ -28,10 +27,23 @@ func (s *Scheduler) Trigger(ctx context.Context, name string) error {
 	return s.request(ctx, "trigger", name, runs.Trigger)
 }
 
-func (s *Scheduler) request(ctx context.Context, verb, name string, send func(context.Context, *redlock.Manager, candidate.Keys) error) error {
-	keys, err := s.keysOfKnownJob(ctx, name)
+// ErrStopped is the cause with which the context of a run ends after Stop.
+var ErrStopped = runs.ErrStopped
+
+// Stop ends the run that is in progress, on whichever replica. The run counts as Cancelled, and is neither taken over nor retried.
+// Stop also withdraws a retry or a trigger that waits. Later ticks run as usual. It does not wait for the end of the run.
+func (s *Scheduler) Stop(ctx context.Context, name string) error {
+	return s.request(ctx, "stop", name, runs.Stop)
+}
+
+func (s *Scheduler) request(ctx context.Context, verb, name string, request runs.Request) error {
+	keys, err := candidate.NewKeys(s.cfg.Namespace, name)
+	job, isSet := s.job(name)
+	if err == nil && !isSet {
+		err = s.checkIsStored(ctx, keys)
+	}
 	if err == nil {
-		err = send(ctx, s.cfg.Manager, keys)
+		err = request.Send(ctx, s.cfg.Manager, keys, job.Since)
 	}
 	if err != nil {
 		return fmt.Errorf("cronjob: %s job %q: %w", verb, name, err)
@@ -41,34 +53,35 @@ func (s *Scheduler) request(ctx context.Context, verb, name string, send func(co
 
 var errUnknownJob = errors.New("neither this Scheduler nor Redis knows it: check its name and Config.Namespace")
 
-func (s *Scheduler) keysOfKnownJob(ctx context.Context, name string) (candidate.Keys, error) {
-	keys, err := candidate.NewKeys(s.cfg.Namespace, name)
-	if _, isSet := s.job(name); err != nil || isSet {
-		return keys, err
+func (s *Scheduler) checkIsStored(ctx context.Context, keys candidate.Keys) error {
+	state, err := runs.ReadState(ctx, s.cfg.Manager, keys)
+	switch {
+	case state.Shown().IsScheduled():
+		return nil
+	case err != nil:
+		return err
+	default:
+		return errUnknownJob
 	}
-	r, err := runs.Read(ctx, s.cfg.Manager, keys.LastRun)
-	if err == nil && !r.IsScheduled() {
-		err = errUnknownJob
-	}
-	return keys, err
 }
 
 // ErrRunning is the error of Forget while a replica runs the job.
 var ErrRunning = runs.ErrRunning
 
-// Forget is Remove, and also deletes the job's last run, history and suspension from Redis. Two small keys stay, so that its fencing
-// tokens keep growing if the name comes back. Call it on every replica: one that still has the job stores it again.
+// Forget is Remove, and also deletes the job's runs and requests from Redis. Three small keys stay, so that its fencing tokens keep
+// growing if the name comes back. If the job has a Since, the other replicas end it too. Otherwise call Forget on every replica: one
+// that still has the job begins it anew.
 //
-// While a replica runs the job, the error is ErrRunning. Call Forget again later, as after any other error.
+// While a replica runs the job, the error is ErrRunning. Call Forget again later, as after any other error. Stop ends the run sooner.
 func (s *Scheduler) Forget(ctx context.Context, name string) error {
 	_, err := candidate.NewKeys(s.cfg.Namespace, name)
 	if err == nil {
 		err = s.removeAndWait(ctx, name)
 	}
 	if err == nil {
-		settings := s.settings()
+		settings := s.settings
 		settings.FenceFloor = nil // its resource may be gone, and nothing is written there
-		err = settings.NewJob(name, s.cfg.Logger).Forget(ctx)
+		err = settings.NewJob(name, s.cfg.Logger).Delete(ctx)
 	}
 	if err != nil {
 		return fmt.Errorf("cronjob: forget job %q: %w", name, err)
@@ -86,7 +99,7 @@ func (s *Scheduler) removeAndWait(ctx context.Context, name string) error {
 		return nil
 	}
 	select {
-	case <-w.done:
+	case <-w.ended:
 		return nil
 	case <-time.After(workerEnds):
 		return ErrRunning

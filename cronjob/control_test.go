@@ -268,7 +268,7 @@ func TestForgottenJobLeavesOnlyWhatKeepsItsTokensGrowing(t *testing.T) {
 		w.must(b.scheduler.Forget)
 		time.Sleep(time.Second)
 		for _, server := range w.servers {
-			if keys := server.Keys(); !slices.Equal(keys, []string{"{/job}:fence", "{/job}:term"}) {
+			if keys := server.Keys(); !slices.Equal(keys, []string{"{/job}:fence", "{/job}:last-run", "{/job}:term"}) {
 				t.Errorf("these keys are left: %v", keys)
 			}
 		}
@@ -290,7 +290,7 @@ func TestLastReplicaToForgetAJobRemovesWhatItHasStoredAgain(t *testing.T) {
 		w.must(a.scheduler.Forget)
 		w.must(b.scheduler.Forget)
 		time.Sleep(time.Second)
-		if w.wantRuns(time.Hour, 1); len(w.servers[0].Keys()) != 2 {
+		if w.wantRuns(time.Hour, 1); len(w.servers[0].Keys()) != 3 {
 			t.Errorf("these keys are left: %v", w.servers[0].Keys())
 		}
 	})

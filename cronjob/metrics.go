@@ -5,17 +5,39 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
 // counts are the values of a job's metrics.
 type counts struct {
-	lastSuccess    atomic.Int64 // in seconds since 1970
-	lateness       atomic.Int64 // a time.Duration
+	gauges         atomic.Pointer[gauges] // nil before the first plan
 	missed, failed atomic.Int64
-	blocked        atomic.Bool
-	suspended      atomic.Bool
-	nextTick       atomic.Pointer[time.Time] // zero if there is none
 	stoppingSince  atomic.Pointer[time.Time] // nil unless a run has outlived its context
+}
+
+// gauges are the values that follow from a plan.
+type gauges struct {
+	lastSuccess int64 // in seconds since 1970
+	lateness    time.Duration
+	tickDue     time.Time // zero if there is none
+	isSuspended bool
+	reason      runs.Reason
+}
+
+func (c *counts) load() gauges {
+	if g := c.gauges.Load(); g != nil {
+		return *g
+	}
+	return gauges{}
+}
+
+func (c *counts) show(s *runs.Summary) {
+	g := gauges{max(s.LastSuccess.Unix(), 0), c.load().lateness, s.TickDue(), s.IsSuspended, s.Reason}
+	if !s.Tick.IsZero() && !s.Triggered {
+		g.lateness = s.Start.Sub(s.Tick) - s.Offset
+	}
+	c.gauges.Store(&g)
 }
 
 func (c *counts) stopping() time.Duration {
@@ -25,11 +47,11 @@ func (c *counts) stopping() time.Duration {
 	return 0
 }
 
-func (c *counts) overdue(now time.Time) time.Duration {
-	if next := c.nextTick.Load(); !next.IsZero() {
-		return max(now.Sub(*next), 0)
+func (g gauges) overdue(now time.Time) time.Duration {
+	if g.tickDue.IsZero() {
+		return 0
 	}
-	return 0
+	return max(now.Sub(g.tickDue), 0)
 }
 
 // collector has the metrics of one job.
@@ -39,19 +61,23 @@ func (c collector) Describe(ch chan<- *prometheus.Desc) { prometheus.DescribeByC
 
 func (c collector) Collect(ch chan<- prometheus.Metric) {
 	w := c.worker
-	labels := prometheus.Labels{"name": w.name}
-	send := func(name, help string, kind prometheus.ValueType, value float64) {
-		ch <- prometheus.MustNewConstMetric(prometheus.NewDesc("redlock_cron_"+name, help+" 'name' is the job.", nil, labels), kind, value)
+	describe := func(name, help string, labels ...string) *prometheus.Desc {
+		return prometheus.NewDesc("redlock_cron_"+name, help+" 'name' is the job.", labels, prometheus.Labels{"name": w.name})
 	}
-	n := &w.counts
-	send("last_success_timestamp_seconds", "End of the last run that succeeded on any replica, or 0.", prometheus.GaugeValue, float64(n.lastSuccess.Load()))
-	send("lateness_seconds", "Time from the tick of the last run to its start.", prometheus.GaugeValue, time.Duration(n.lateness.Load()).Seconds())
+	send := func(name, help string, kind prometheus.ValueType, value float64) {
+		ch <- prometheus.MustNewConstMetric(describe(name, help), kind, value)
+	}
+	n, g := &w.counts, w.counts.load()
+	send("last_success_timestamp_seconds", "End of the last run that succeeded on any replica, or 0.", prometheus.GaugeValue, float64(g.lastSuccess))
+	send("lateness_seconds", "Time from the tick of the last run to its start.", prometheus.GaugeValue, g.lateness.Seconds())
 	send("missed_total", "Ticks that this replica has recorded as missed.", prometheus.CounterValue, float64(n.missed.Load()))
 	send("failed_total", "Runs that this replica has recorded as failed.", prometheus.CounterValue, float64(n.failed.Load()))
-	send("blocked", "1 while Redis, the FenceFloor or an election keeps this replica from doing what is due.", prometheus.GaugeValue, oneIf(n.blocked.Load()))
-	send("suspended", "1 while the ticks are skipped on purpose.", prometheus.GaugeValue, oneIf(n.suspended.Load()))
-	send("overdue_seconds", "Time for which the next tick has been due without beginning, or 0.", prometheus.GaugeValue, n.overdue(w.s.now()).Seconds())
+	send("blocked", "1 while the job cannot run on this replica.", prometheus.GaugeValue, oneIf(isBlocking(g.reason)))
+	send("suspended", "1 while the ticks are skipped on purpose.", prometheus.GaugeValue, oneIf(g.isSuspended))
+	send("overdue_seconds", "Time for which the next tick has been due without beginning, or 0.", prometheus.GaugeValue, g.overdue(w.s.now()).Seconds())
 	send("stopping_seconds", "Time for which a run has outlived its context, or 0.", prometheus.GaugeValue, n.stopping().Seconds())
+	problem := describe("problem", "1 while the job does not run as scheduled, with the 'reason'; otherwise 0.", "reason")
+	ch <- prometheus.MustNewConstMetric(problem, prometheus.GaugeValue, oneIf(g.reason != ""), string(g.reason))
 }
 
 func oneIf(condition bool) float64 {

@@ -8,16 +8,17 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// run calls the job for the run that claim has recorded, and records its end.
-func (w *worker) run(work context.Context, term *candidate.Term) error {
-	r := w.known
-	w.counts.blocked.Store(false)
+// run calls the job for the run that claim has recorded, records its end, and releases the term.
+func (w *worker) run(term *candidate.Term) {
+	defer w.release(term)
+	p, work := w.plan(), w.session.work
+	job, r := p.job().Job, w.snapshot().record.Run
+	w.report(p)
 	held, cancel := term.RunContext(work)
 	defer cancel()
 	if r.Takeovers() > 0 {
@@ -26,72 +27,122 @@ func (w *worker) run(work context.Context, term *candidate.Term) error {
 	w.log.V(1).Info("Running", "tick", r.Tick, "fence", r.Fence)
 	err := context.Cause(held)
 	if err == nil {
-		err = w.call(held, r)
+		err = w.call(held, term, job, r)
 	}
-	if err != nil && held.Err() != nil && runs.StackOf(err) == "" {
+
+	record, now := w.snapshot().record, w.s.wallTime()
+	if isInterrupted := err != nil && err != ErrStopped && held.Err() != nil && runs.StackOf(err) == ""; isInterrupted {
 		w.log.Info("Run was interrupted", "tick", r.Tick, "reason", context.Cause(held).Error(), "error", err.Error())
 		term.SetResult(string(runs.Interrupted))
-		w.noteInterruption(work, term, r)
-		return errBusy // without an outcome, it is taken over
+		// Without an outcome it is taken over. Its end tells the others that its process has not died, so that they do not back off.
+		record.End = now
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(work), shortPause(w.s.cfg.LeaseDuration)) // it must not delay a shutdown
+		defer cancel()
+		_ = w.storeEnd(ctx, term, record)
+		w.noteAttempt(w.ctx, errBusy)
+		return
 	}
-	r = r.Finish(err, w.s.now().Round(0))
-	term.SetResult(string(r.Outcome))
-	if err != nil && r.Retried < w.Retries {
-		r.RetryAt = r.End.Add(w.RetryDelay << min(r.Retried, 5))
+	record = job.finish(record, err, now)
+	term.SetResult(string(record.Outcome))
+	switch record.Outcome {
+	case runs.Failed:
+		w.reportFailure(err, record.Run)
+	case runs.Cancelled:
+		w.log.Info("Run was stopped by a request", "tick", r.Tick)
 	}
-	if w.note(r); err != nil {
-		w.noteFailure(err)
-	}
-	if err := w.redis.Write(context.WithoutCancel(work), term, w.known); err != nil {
+	if err := w.storeEnd(context.WithoutCancel(work), term, record); err != nil {
 		w.log.Error(err, "The end of a run is not recorded: another replica may repeat it", "tick", r.Tick)
-		return errBusy
+		w.noteAttempt(w.ctx, errBusy)
 	}
-	return nil
 }
 
-// noteInterruption tells the others that the process of r has not died, so that they do not back off. It must not delay a shutdown.
-func (w *worker) noteInterruption(work context.Context, term *candidate.Term, r runs.LastRun) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(work), w.shortPause())
-	defer cancel()
-	r.End = w.s.now().Round(0)
-	w.note(r)
-	_ = w.redis.Write(ctx, term, r)
+// storeEnd writes the record of a run that has returned. If that fails, the worker remembers the record, and stores it later.
+func (w *worker) storeEnd(ctx context.Context, term *candidate.Term, record runs.LastRun) error {
+	w.update(func(f *facts) { f.adopt(record, w.s.wallTime()) })
+	err := w.redis.Write(ctx, term, record)
+	w.isStale = w.isStale || err != nil
+	return err
 }
 
-// call calls the function of the job, and reports meanwhile if it takes too long.
-func (w *worker) call(held context.Context, r runs.LastRun) error {
-	ctx, cancel := context.WithTimeout(held, cmp.Or(w.Timeout, redlock.MaxExpiry))
+// call calls the function of the job, and returns the result of the run. Meanwhile another goroutine serves the worker.
+func (w *worker) call(held context.Context, term *candidate.Term, job Job, r runs.Run) error {
+	stoppable, stop := context.WithCancelCause(held)
+	defer stop(nil)
+	ctx, cancel := context.WithTimeout(stoppable, cmp.Or(job.Timeout, redlock.MaxExpiry))
 	defer cancel()
 	running, returned := context.WithCancel(context.Background())
-	var watcher sync.WaitGroup
-	defer watcher.Wait()
+	var attendant sync.WaitGroup
+	defer attendant.Wait()
 	defer returned()
-	watcher.Go(func() { w.watch(running, ctx, r) })
-	return runs.Call(func() error { return w.Run(ctx, r.Tick, r.Fence) })
+	attendant.Go(func() { w.attend(running, ctx, term, stop) })
+
+	err := runs.Call(func() error { return job.Run(ctx, r.Tick, r.Fence) })
+	switch {
+	case runs.StackOf(err) != "":
+		return err
+	case context.Cause(stoppable) == ErrStopped:
+		return ErrStopped
+	case err == context.DeadlineExceeded && ctx.Err() == err:
+		return fmt.Errorf("the run has reached its Timeout of %v", job.Timeout)
+	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
+		return fmt.Errorf("the run has reached its Timeout of %v: %w", job.Timeout, err)
+	default:
+		return err
+	}
 }
 
-// watch reports a run that keeps the next tick waiting, or ignores its context ctx. It returns when running ends.
-func (w *worker) watch(running, ctx context.Context, r runs.LastRun) {
-	var nextTick <-chan time.Time
-	if !r.Next.IsZero() && !w.isSuspended() {
-		nextTick = time.After(w.dueAt(r).Sub(w.s.now()))
-	}
-	for ctx.Err() == nil {
+// attend serves the worker during a run with the context ctx, until running ends. It also reports a run that keeps the next tick
+// waiting, or ignores the end of ctx.
+func (w *worker) attend(running, ctx context.Context, term *candidate.Term, stop context.CancelCauseFunc) {
+	defer w.counts.stoppingSince.Store(nil)
+	ended, isTickWaiting := ctx.Done(), false
+	var ignored <-chan time.Time
+	for {
+		p, sleep := w.stepInRun(running, term, stop)
+		switch until := p.status.TickDue().Sub(w.s.now()); {
+		case p.status.TickDue().IsZero() || isTickWaiting:
+		case until > 0:
+			sleep = min(sleep, until)
+		default:
+			isTickWaiting = true
+			w.log.Info("The next tick waits until this run has ended", "tick", p.record.Tick, "next", p.status.FirstTick())
+		}
+		w.alarm.Reset(sleep)
+
 		select {
-		case <-nextTick:
-			w.log.Info("The next tick waits until this run has ended", "tick", r.Tick, "next", r.Next)
-		case <-ctx.Done():
+		case <-w.woken:
+		case <-ended:
+			since := time.Now()
+			w.counts.stoppingSince.Store(&since)
+			ended, ignored = nil, time.After(w.s.cfg.LeaseDuration)
+		case <-ignored:
+			w.log.Error(context.Cause(ctx), "Run ignores the end of its context: the job waits until it returns", "tick", p.record.Tick)
 		case <-running.Done():
 			return
 		}
 	}
-	since := time.Now()
-	w.counts.stoppingSince.Store(&since)
-	defer w.counts.stoppingSince.Store(nil)
-	if backoff.Sleep(running, w.s.cfg.LeaseDuration) {
-		w.log.Error(context.Cause(ctx), "Run ignores the end of its context: the job waits until it returns", "tick", r.Tick)
+}
+
+// stepInRun is step for the replica that runs the job. It has the lease, so only the requests can have changed. It returns the plan
+// that is left, and the time until the next step.
+func (w *worker) stepInRun(ctx context.Context, term *candidate.Term, stop context.CancelCauseFunc) (plan, time.Duration) {
+	var err error
+	if w.takeNews(); w.isStale {
+		err = w.readControl(ctx)
 	}
-	<-running.Done()
+	p := w.plan()
+	if p.mustStop {
+		stop(ErrStopped)
+	}
+	if err == nil && term.Held() && (p.mustStore || p.mustPublish) {
+		err = errors.Join(w.store(ctx, term, p), w.publish(ctx))
+		p = w.plan()
+	}
+	w.report(p)
+	if err != nil {
+		return p, shortPause(w.s.cfg.LeaseDuration)
+	}
+	return p, maxSleep
 }
 
 // check returns an error if a run has ignored the end of its context for a LeaseDuration.
@@ -100,18 +151,4 @@ func (w *worker) check() error {
 		return fmt.Errorf("cronjob: job %q: its context has ended %v ago, and Run has not returned", w.name, stopping.Round(time.Millisecond))
 	}
 	return nil
-}
-
-var errAbandoned = errors.New("its process died, stopped or lost the lease, and the tick is not taken over again")
-
-func (w *worker) noteFailure(err error) {
-	w.counts.failed.Add(1)
-	log := w.log
-	if stack := runs.StackOf(err); stack != "" {
-		log = log.WithValues("stack", stack)
-	}
-	if retry := w.known.RetryAt; !retry.IsZero() {
-		log = log.WithValues("retryAt", retry)
-	}
-	log.Error(err, "Run failed", "tick", w.known.Tick, "by", w.known.Identity)
 }

@@ -86,7 +86,7 @@ func TestOlderReplicaReturnsToItsScheduleWhenTheNewerIsGone(t *testing.T) {
 		w.sleepUntil(14 * time.Hour)
 		w.start(0, w.dailyJob(9, time.UTC)).stop()
 		w.sleepUntil(72 * time.Hour)
-		w.wantRuns(time.Hour, 3, 24+9, 48+3)
+		w.wantRuns(time.Hour, 3, 24+3, 48+3)
 	})
 }
 

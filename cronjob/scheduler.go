@@ -11,15 +11,14 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
 // Scheduler runs jobs on one replica. It is a controller-runtime Runnable, and is safe for concurrent use.
 type Scheduler struct {
-	cfg Config
-	now func() time.Time
-
-	// turns bounds the jobs that talk to Redis at once, so that thousands on one tick do not time out together.
-	turns chan struct{}
+	cfg      Config
+	settings runs.Settings
+	now      func() time.Time
 
 	changes      *changes
 	askForRights sync.Once
@@ -29,22 +28,12 @@ type Scheduler struct {
 	session *session // nil unless Run runs
 }
 
-// session is one call of Run. Scheduler.mu guards its maps.
-type session struct {
-	ctx     context.Context // no run begins after its end
-	stop    context.CancelCauseFunc
-	work    context.Context // of the runs
-	group   sync.WaitGroup
-	byName  map[string]*worker
-	running map[*worker]struct{} // also those of removed jobs, until their runs have returned
-}
-
 // New returns a Scheduler, which does nothing before Run. An error names the field and its value.
 func New(cfg Config, jobs ...Job) (*Scheduler, error) {
 	if err := cfg.complete(); err != nil {
 		return nil, fmt.Errorf("cronjob: Config.%w", err)
 	}
-	s := &Scheduler{cfg: cfg, now: time.Now, turns: make(chan struct{}, 128), changes: newChanges(cfg.OnChange), jobs: make(map[string]Job)}
+	s := &Scheduler{cfg: cfg, settings: cfg.settings(), now: time.Now, changes: newChanges(cfg.OnChange), jobs: make(map[string]Job)}
 	for _, j := range jobs {
 		if _, isTaken := s.jobs[j.Name]; isTaken {
 			return nil, fmt.Errorf("cronjob: Name is %q for two jobs: give each its own", j.Name)
@@ -57,7 +46,7 @@ func New(cfg Config, jobs ...Job) (*Scheduler, error) {
 }
 
 // Set adds a job, or replaces the one with its name, on this replica. It does no I/O, and may be called before or during Run. A run
-// in progress ends normally. Setting the same job again changes nothing, and after an error the former job stays.
+// in progress ends normally, and a new schedule counts from now. Setting the same job again changes nothing, and after an error the former job stays.
 func (s *Scheduler) Set(j Job) error {
 	if err := j.complete(); err != nil {
 		return fmt.Errorf("cronjob: job %q: %w", j.Name, err)
@@ -97,16 +86,18 @@ func (s *Scheduler) job(name string) (_ Job, isSet bool) {
 	return j, isSet
 }
 
-// inTurn waits for one of s.turns, and calls talk with it. It gives up when ctx ends.
-func (s *Scheduler) inTurn(ctx context.Context, talk func() error) error {
-	select {
-	case s.turns <- struct{}{}:
-		defer func() { <-s.turns }()
-		return talk()
-	case <-ctx.Done():
-		return ctx.Err()
+// worker returns that of a job, or nil.
+func (s *Scheduler) worker(name string) *worker {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.session == nil {
+		return nil
 	}
+	return s.session.byName[name]
 }
+
+// wallTime returns the time as it is stored, without a monotonic reading.
+func (s *Scheduler) wallTime() time.Time { return s.now().Round(0) }
 
 // startWorker runs a job, unless the session is ending. The caller holds s.mu.
 func (s *Scheduler) startWorker(j Job) error {
@@ -120,17 +111,8 @@ func (s *Scheduler) startWorker(j Job) error {
 			return fmt.Errorf("cronjob: Config.Registerer refuses the metrics of job %q: %w", j.Name, err)
 		}
 	}
-	ctx, stop := context.WithCancel(session.ctx)
-	w.stop, session.byName[j.Name], session.running[w] = stop, w, struct{}{}
-	session.group.Go(func() {
-		defer close(w.done)
-		if err := w.loop(ctx, session.work); err != nil {
-			session.stop(err)
-		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		delete(session.running, w)
-	})
+	session.byName[j.Name] = w
+	w.start()
 	return nil
 }
 
@@ -155,7 +137,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	defer stop(nil)
 	work, terminate := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer terminate(nil)
-	session := &session{ctx: ctx, stop: stop, work: work, byName: make(map[string]*worker), running: make(map[*worker]struct{})}
+	session := newSession(ctx, stop, work)
 	err := s.begin(session)
 	if err == errRunning {
 		return err
@@ -181,6 +163,7 @@ func (s *Scheduler) begin(session *session) error {
 		return errRunning
 	}
 	s.session = session
+	session.group.Go(session.dispatch)
 	session.group.Go(func() { s.changes.deliver(session.ctx) })
 	for _, j := range s.jobs { // in the random order of a map, so that replicas begin a common tick with different jobs
 		if err := s.startWorker(j); err != nil {
@@ -193,14 +176,17 @@ func (s *Scheduler) begin(session *session) error {
 // end waits for the workers of a session whose context has ended.
 func (s *Scheduler) end(session *session) {
 	s.mu.Lock()
-	workers := slices.Collect(maps.Keys(session.byName)) // from here on none starts
+	workers := slices.Collect(maps.Values(session.byName)) // from here on none starts
 	s.mu.Unlock()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(session.ctx), shortPause(s.cfg.LeaseDuration))
+	defer cancel()
+	restoreSuspensions(ctx, workers)
 	session.group.Wait()
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, name := range workers {
-		s.stopWorker(name)
+	for _, w := range workers {
+		s.stopWorker(w.job)
 	}
 	s.session = nil
 }
@@ -213,12 +199,7 @@ func (s *Scheduler) Check(*http.Request) error {
 	if s.session == nil {
 		return nil
 	}
-	for w := range s.session.running {
-		if err := w.check(); err != nil {
-			return err
-		}
-	}
-	return nil
+	return s.session.check()
 }
 
 // Start calls Run, so that a Scheduler can be added to a controller-runtime manager.

@@ -11,7 +11,7 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Status is the state of a job. All replicas read the same one.
+// Status is the state of a job. All replicas that have the same job read the same one.
 type Status struct {
 	Running   bool
 	Suspended bool // by Suspend or by Job.Suspend
@@ -45,12 +45,13 @@ const (
 	Running     Result = "running"
 	Succeeded   Result = "succeeded"
 	Failed      Result = "failed"
+	Cancelled   Result = "cancelled"   // by Stop
 	Interrupted Result = "interrupted" // its process died, stopped or lost the lease
 	Ended       Result = "ended"       // a command or another scheduler has run the job, and has stored no such result
 )
 
-// Status reads the state of a job from Redis. The Scheduler need not have the job, nor run. If no replica has stored the job yet,
-// the Status is empty. Config.OnChange tells when to read it again.
+// Status reads the state of a job from Redis. The Scheduler need not have the job, nor run. If no replica has the job, the
+// Status is empty. Config.OnChange tells when to read it again.
 func (s *Scheduler) Status(ctx context.Context, name string) (Status, error) {
 	status, err := s.readStatus(ctx, name)
 	if err != nil {
@@ -65,25 +66,52 @@ func (s *Scheduler) readStatus(ctx context.Context, name string) (Status, error)
 		return Status{}, err
 	}
 	job, _ := s.job(name)
-	sum, err := runs.Summarize(ctx, s.cfg.Manager, keys, 0)
-	if err != nil || sum == nil || job.isAfter(sum.LastRun) {
-		return Status{Suspended: job.Suspend}, err
+	sum, err := s.summarize(ctx, job, name, keys)
+	if err != nil {
+		return Status{}, err
+	}
+	if sum.Outcome == "" {
+		return statusOf(sum, nil, job), nil
 	}
 	terms, err := sum.History(ctx, s.cfg.Manager, keys)
 	if err != nil && !candidate.IsForbidden(err) {
 		return Status{}, err
 	}
+	return statusOf(sum, terms, job), nil
+}
+
+// summarize reads the state of a job. If this replica runs the job, decide adds what Redis lacks, or does not have yet.
+func (s *Scheduler) summarize(ctx context.Context, job Job, name string, keys candidate.Keys) (*runs.Summary, error) {
+	var f facts
+	w := s.worker(name)
+	if w != nil {
+		f = w.snapshot() // before the read, so that it is ahead of Redis only after a loss of data
+	}
+	state, held, err := runs.Observe(ctx, s.cfg.Manager, keys, 0)
+	switch now := s.wallTime(); {
+	case err != nil:
+		return nil, err
+	case w != nil:
+		f.learnControl(state.Control)
+		f.learn(state.Record, f.job(), now)
+		f.held = held
+		return decide(f, now).status, nil
+	case state.Record.Through.Before(job.Since) && state.Shown().Since.Before(job.Since):
+		return &runs.Summary{}, nil // of a former job
+	default:
+		return runs.NewSummary(state.Shown(), state.Requests(), held, now), nil
+	}
+}
+
+func statusOf(sum *runs.Summary, terms []redlock.Term, job Job) Status {
 	status := Status{
 		Running: sum.IsRunning, Suspended: sum.IsSuspended || job.Suspend, Triggered: sum.IsTriggered,
-		LastTick: sum.Tick, LastSuccess: sum.LastSuccess, Runs: runsOf(sum, terms),
+		LastTick: sum.Tick, LastSuccess: sum.LastSuccess, Problem: sum.Problem().Text, Runs: runsOf(sum, terms),
 	}
 	if !status.Suspended {
 		status.NextTick = sum.Next
 	}
-	if sum.Bad {
-		status.Problem = sum.Result
-	}
-	return status, nil
+	return status
 }
 
 // runsOf returns the earlier runs of the history, and the last one, of which its own key knows more.
@@ -105,7 +133,7 @@ func resultOf(reason redlock.EndReason) Result {
 	switch {
 	case reason == redlock.EndExpired || reason == redlock.EndGone:
 		return Interrupted
-	case slices.Contains([]Result{Succeeded, Failed, Interrupted}, Result(reason)):
+	case slices.Contains([]Result{Succeeded, Failed, Cancelled, Interrupted}, Result(reason)):
 		return Result(reason)
 	default:
 		return Ended

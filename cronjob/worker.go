@@ -3,250 +3,259 @@ package cronjob
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/go-logr/logr"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/hook"
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
-// worker runs one job on this replica.
+// worker runs one job on this replica: it reads Redis, asks decide, and carries the plan out. It has a goroutine only while it has
+// something to do: see session.go.
 type worker struct {
-	Job            // it belongs to the goroutine of loop
-	name    string // with the namespace
-	edits   chan edit
-	notices chan struct{} // holds a token when Redis may have news
-	stop    context.CancelFunc
-	done    chan struct{} // closed when loop has returned
-	s       *Scheduler
-	redis   *runs.Job
-	log     logr.Logger
-	counts  counts
+	job, name string // without and with the namespace
+	s         *Scheduler
+	session   *session
+	redis     *runs.Job
+	log       logr.Logger
+	counts    counts
 
-	began      time.Time
-	offset     time.Duration
-	known      runs.LastRun // the latest that it has read or made; it replaces one that Redis has lost
-	control    runs.Control // likewise
-	hasControl bool         // no notice has come since control was read
-	obstacles  obstacles
+	ctx     context.Context // no run begins after its end
+	cancel  context.CancelFunc
+	alarm   *time.Timer
+	notices hook.Subscription
+	woken   chan struct{} // holds a token when it was woken while it is active
+	ended   chan struct{} // closed when it writes no more
 
-	reportedThrough time.Time // see reportOtherSchedule
+	mu       sync.Mutex
+	activity activity
+	facts    facts
+
+	// The rest belongs to the goroutine that serves the worker.
+	isStale   bool // Redis may have news
+	readAt    time.Time
+	probeAt   time.Time // see probe; zero if none is needed
+	obstacles obstacles
+	reported  reported
 }
 
-func (s *Scheduler) settings() runs.Settings {
-	c := &s.cfg
-	return runs.Settings{Manager: c.Manager, Namespace: c.Namespace, Identity: c.Identity, Expiry: c.LeaseDuration, FenceFloor: c.FenceFloor}
+// snapshot returns the facts as they are now.
+func (w *worker) snapshot() facts {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.facts
 }
 
-func (s *Scheduler) newWorker(j Job) *worker {
-	name := s.cfg.Namespace + "/" + j.Name
-	log := s.cfg.Logger.WithValues("job", name)
-	w := &worker{
-		Job: j, name: name, s: s, redis: s.settings().NewJob(j.Name, log), log: log,
-		edits: make(chan edit, 1), notices: make(chan struct{}, 1), done: make(chan struct{}),
-		began: s.now().Round(0), offset: offsetOf(name, j.Spread),
+func (w *worker) update(change func(*facts)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	change(&w.facts)
+}
+
+// edit notes a call of Set.
+func (w *worker) edit(j Job) {
+	w.update(func(f *facts) {
+		at := runs.Latest(w.s.wallTime(), f.job().at.Add(1))
+		f.versions = append(slices.Clip(f.versions), newVersion(j, w.name, at))
+	})
+	w.wake()
+}
+
+// plan asks decide. It does no I/O.
+func (w *worker) plan() plan {
+	asked := w.snapshot()
+	p := decide(asked, w.s.wallTime())
+	w.update(func(f *facts) { f.versions = slices.Concat(p.versions, f.versions[len(asked.versions):]) })
+	return p
+}
+
+// step does what is due, and returns the term of a run that it has recorded, or nil.
+func (w *worker) step() *candidate.Term {
+	hasNews := w.takeNews()
+	p := w.plan()
+	if w.obstacles.isPausing(p, hasNews) {
+		return nil
 	}
-	w.note(runs.LastRun{})
-	return w
+	term, err := w.claim(w.ctx, p)
+	w.noteAttempt(w.ctx, err)
+	if term == nil && (err == nil || isRefusal(err)) {
+		if failure := w.publish(w.ctx); failure != nil && err == nil {
+			w.noteAttempt(w.ctx, failure)
+		}
+	}
+	return term
+}
+
+// pollWithoutChannel is about how often a job looks for requests if it cannot subscribe to its channel.
+const pollWithoutChannel = time.Minute
+
+// takeNews notes what the subscription has heard, and reports whether that is anything.
+func (w *worker) takeNews() bool {
+	news := w.notices.Take()
+	if news.HadGap {
+		w.probeAt = w.s.wallTime()
+	}
+	if !news.IsReleased && !news.HadGap && (!news.IsDeaf || time.Since(w.readAt) < pollWithoutChannel) {
+		return false
+	}
+	w.isStale = true
+	w.s.changes.add(w.job)
+	return true
 }
 
 var errBusy = errors.New("a run has no end yet")
 
-// loop runs the ticks until ctx ends. Runs get the context work.
-func (w *worker) loop(ctx, work context.Context) error {
-	watch, job := w.redis.Watch(), w.Name
-	defer watch.Close()
-	var listener sync.WaitGroup
-	defer listener.Wait()
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	listener.Go(func() { w.listen(ctx, watch, job) })
+// claim stores the record if it has to change. It returns the term if that record begins a run. p is the plan before any reading.
+func (w *worker) claim(ctx context.Context, p plan) (*candidate.Term, error) {
+	if w.isStale || p.mustStore || p.record.Outcome == runs.Running {
+		if err := w.read(ctx); err != nil {
+			return nil, err
+		}
+		p = w.plan()
+	}
+	if !p.mustStore {
+		return nil, w.probe(ctx, p)
+	}
+	term, err := w.redis.Acquire(ctx, w.snapshot().record.Fence)
+	if err != nil {
+		return nil, err
+	}
+	term.SetEffect(wire.DropEntry)
+	w.update(func(f *facts) { f.epoch = term.Epoch })
+	w.isStale, w.probeAt = true, time.Time{} // a notice may have been lost
+	if err = w.read(ctx); err == nil {
+		p = w.plan()
+		err = w.store(context.WithoutCancel(ctx), term, p) // a start that is recorded must be followed by its run
+	}
+	if err == nil && p.mustRun {
+		return term, nil
+	}
+	w.release(term)
+	return nil, err
+}
 
-	var logged time.Time
-	for retries, woken := 0, byTime; ctx.Err() == nil; {
-		w.applyPending()
-		err := w.step(ctx, work)
-		var reason error
-		if woken != byNotice || !w.isIdle() { // an outage between two ticks does not block the job
-			reason = w.explain(ctx, err)
-		}
-		w.counts.blocked.Store(reason != nil)
-		switch {
-		case err == nil:
-			retries, w.obstacles = 0, obstacles{}
-			woken = w.awaitRun(ctx)
-			continue
-		case candidate.IsClosed(err):
+func (w *worker) release(term *candidate.Term) {
+	w.update(func(f *facts) { f.epoch, f.isRunning = 0, false })
+	_ = term.Release(w.ctx) // a release that fails is repeated in the background
+}
+
+// read reads the record, and the requests too if they may have changed.
+func (w *worker) read(ctx context.Context) error {
+	stored, err := w.redis.Read(ctx)
+	if err != nil {
+		return err
+	}
+	if w.isStale {
+		if err := w.readControl(ctx); err != nil {
 			return err
-		case reason != nil && time.Since(logged) > time.Minute:
-			logged = time.Now()
-			w.log.Error(reason, "The job cannot run; retrying")
 		}
-		w.awaitRetry(ctx, err, retries)
-		retries++
+	}
+	f := w.snapshot()
+	skipped := f.learn(stored, f.job(), w.s.wallTime())
+	w.update(func(latest *facts) { latest.memory = f.memory })
+	w.reportMissed(errTakenForNew, skipped.missed, skipped.LastMissed)
+	return nil
+}
+
+func (w *worker) readControl(ctx context.Context) error {
+	switch c, err := w.redis.ReadControl(ctx); {
+	case err == nil:
+		w.update(func(f *facts) { f.learnControl(c) })
+	case candidate.IsForbidden(err):
+		w.reportMissingRights()
+	default:
+		return err
+	}
+	w.isStale, w.readAt = false, time.Now()
+	return nil
+}
+
+// store writes the record of p, if it has to change.
+func (w *worker) store(ctx context.Context, term *candidate.Term, p plan) error {
+	if !p.mustStore {
+		return nil
+	}
+	if err := w.redis.Write(ctx, term, p.record); err != nil {
+		return err
+	}
+	w.update(func(f *facts) {
+		f.adopt(p.record, w.s.wallTime())
+		f.isRunning = f.isRunning || p.mustRun
+	})
+	w.reportStored(p)
+	return nil
+}
+
+// publish sends what the plan has for the Control.
+func (w *worker) publish(ctx context.Context) error {
+	p := w.plan()
+	if !p.mustPublish {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeToRecord(w.s.cfg.LeaseDuration)) // the lock of a dead process must not delay a tick for long
+	defer cancel()
+	switch err := w.redis.Send(ctx, runs.Publish(p.requests), p.job().Since); {
+	case candidate.IsForbidden(err):
+		w.reportMissingRights()
+		return nil
+	case err != nil:
+		return err
+	}
+	w.isStale = true
+	return w.readControl(ctx)
+}
+
+// probe reads the lease if it is time for that. If Redis has restarted, this begins the lock delay, which is then over when a run is
+// due. It returns errBusy during the run of another replica, because nobody announces the death of that replica.
+func (w *worker) probe(ctx context.Context, p plan) error {
+	isBusy := p.record.Outcome == runs.Running && !p.record.Unscheduled
+	if isDue := !w.probeAt.IsZero() && !w.s.now().Before(w.probeAt); isDue || isBusy && p.record.Takeovers() > 0 {
+		h, err := w.redis.Holder(ctx)
+		if err != nil {
+			return err
+		}
+		w.probeAt = time.Time{}
+		if isBusy {
+			w.update(func(f *facts) { f.held = h.Epoch })
+		}
+	}
+	if isBusy {
+		return errBusy
 	}
 	return nil
 }
 
-// step does what is due. After nil, nothing is until the next tick.
-func (w *worker) step(ctx, work context.Context) error {
-	var term *candidate.Term
-	err := w.s.inTurn(ctx, func() (err error) {
-		term, err = w.claim(ctx)
-		return err
-	})
-	if term == nil {
-		return err
+// maxSleep bounds the time between two plans, because timers do not notice that the clock is set, or the machine suspended.
+const maxSleep = time.Minute
+
+// rest reports the plan, and sets the alarm.
+func (w *worker) rest() {
+	p, now := w.plan(), w.s.wallTime()
+	w.report(p)
+	if w.probeAt.IsZero() || w.probeAt.After(now) {
+		w.probeAt = timeToProbe(p.due, now, w.s.cfg.LeaseDuration)
 	}
-	term.SetEffect(wire.DropEntry)
-	defer term.Release(ctx)
-	if err != nil || w.known.Outcome != runs.Running || w.known.Fence != term.Epoch {
-		return err
+	sleep := maxSleep
+	switch next := runs.Earliest(w.probeAt, p.due); {
+	case w.obstacles.isRetrying():
+		sleep = time.Until(w.obstacles.retryAt)
+	case p.mustStore:
+		sleep = 0
+	case !next.IsZero():
+		sleep = next.Sub(now)
 	}
-	return w.run(work, term)
+	w.alarm.Reset(min(sleep, maxSleep))
 }
 
-// claim takes the lease if something is due, and records the start of a run. The caller releases the term, also after an error.
-func (w *worker) claim(ctx context.Context) (*candidate.Term, error) {
-	w.takeNotice()
-	if due, err := w.read(ctx); !due {
-		return nil, err
+// timeToProbe returns when a lock delay must begin so that it has ended by due, or the zero Time if it is too late for that.
+func timeToProbe(due, now time.Time, leaseDuration time.Duration) time.Time {
+	if at := due.Add(-leaseDuration - timeToRecord(leaseDuration)); at.After(now) {
+		return at
 	}
-	if r := w.known; r.Outcome == runs.Running && !r.HasStopped() && w.s.now().Sub(r.Start).Abs() < w.takeoverWait(r.Takeovers()) {
-		if r.Takeovers() > 0 { // a long wait, in which Redis may lose the counter
-			_, _ = w.redis.Holder(ctx)
-		}
-		return nil, errBusy
-	}
-	term, err := w.redis.Acquire(ctx, w.known.Fence)
-	if err != nil {
-		return nil, err
-	}
-	w.hasControl = false // a notice may have been lost
-	if due, err := w.read(ctx); !due {
-		return term, err
-	}
-	now := w.s.now().Round(0)
-	r, _ := w.updated(w.known)
-	p := w.planAt(r, now)
-	r = w.carryOut(p, r, term.Epoch, now)
-	// Not with ctx: a start that is recorded must be followed by its run.
-	if err := w.redis.Write(context.WithoutCancel(ctx), term, r); err != nil {
-		return term, err
-	}
-	if p.abandon {
-		w.noteFailure(errAbandoned)
-	}
-	w.noteMissed(errTooLate, p)
-	w.note(r)
-	return term, nil
-}
-
-// carryOut returns the record that follows r by a plan.
-func (w *worker) carryOut(p plan, r runs.LastRun, epoch uint64, now time.Time) runs.LastRun {
-	if p.abandon {
-		r = r.Finish(errAbandoned, now)
-	}
-	if p.missed > 0 {
-		r.Through, r.LastMissed = p.lastMissed, p.lastMissed
-	}
-	if !p.skip.IsZero() {
-		r.Through = p.skip
-	}
-	if p.trigger {
-		r = r.BeginTriggered(w.control.TriggeredAt, w.s.cfg.Identity, epoch, now.In(w.TimeZone))
-	} else if !p.run.IsZero() {
-		r = r.Begin(p.run, w.s.cfg.Identity, epoch, now)
-	}
-	if !r.Next.IsZero() && !r.Next.After(r.Through) {
-		r = w.withNextTick(r)
-	}
-	return r
-}
-
-// takeoverWait returns how long after its start an attempt is left alone. It doubles, because the job may be what kills its processes.
-func (w *worker) takeoverWait(takeovers int) time.Duration {
-	if takeovers <= 0 || takeovers >= w.BackoffLimit {
-		return w.shortPause()
-	}
-	return min(w.s.cfg.LeaseDuration, time.Hour) << min(takeovers, 4)
-}
-
-// planAt is plan for this replica, and with retries and requests.
-func (w *worker) planAt(r runs.LastRun, now time.Time) plan {
-	if now.Before(w.dueAt(r)) {
-		r.Next = time.Time{}
-	}
-	latest := now.Add(-w.offset)
-	p := w.plan(r, latest.Add(-w.StartingDeadline).Add(-w.obstacles.delayed), latest)
-	if p.takeOver {
-		return p
-	}
-	if w.isSuspended() {
-		p = plan{abandon: p.abandon, skip: p.lastTick()}
-	}
-	if r.Awaits(w.control) && (p.run.IsZero() || w.control.TriggeredAt.Before(p.run)) {
-		return plan{abandon: p.abandon, skip: p.skip, trigger: true}
-	}
-	if p.run.IsZero() && !r.RetryAt.IsZero() && !r.RetryAt.After(now) {
-		p.run = r.Tick.In(w.TimeZone)
-	}
-	return p
-}
-
-var (
-	errTooLate   = errors.New("a later tick is due, or the StartingDeadline has passed")
-	errForgotten = errors.New("a new replica took the job for new, because Redis had lost its last run")
-)
-
-func (w *worker) noteMissed(reason error, p plan) {
-	if p.missed > 0 {
-		w.counts.missed.Add(int64(p.missed))
-		w.log.Error(reason, "Ticks were missed", "ticks", p.missed, "latest", p.lastMissed)
-	}
-}
-
-// read updates what is known, and reports whether the last run has to change.
-func (w *worker) read(ctx context.Context) (due bool, err error) {
-	if w.isAfter(w.known) {
-		w.known = runs.LastRun{}
-	}
-	r, err := w.redis.Read(ctx)
-	if err == nil && !w.hasControl {
-		err = w.readControl(ctx, r)
-	}
-	if err != nil || isAhead(w.known, r) {
-		return err == nil, err
-	}
-	if isSameJob(r, w.known) && r.Created.After(w.known.Through) {
-		w.noteMissed(errForgotten, w.plan(runs.LastRun{Next: w.known.Next}, r.Created.Add(1), r.Created))
-	}
-	w.reportOtherSchedule(r)
-	w.note(r)
-	if r.Tick.Sub(w.s.now()) > time.Hour {
-		w.log.Error(nil, "A tick in the future has run, and earlier ones will not: check the clocks", "tick", r.Tick, "by", r.Identity)
-	}
-	r, isChanged := w.updated(r)
-	return isChanged || w.planAt(r, w.s.now()) != plan{}, nil
-}
-
-func (w *worker) note(r runs.LastRun) {
-	if r.Fence != w.known.Fence || r.Outcome != w.known.Outcome { // the start of a run has no notice
-		w.s.changes.add(w.Name)
-	}
-	w.known = r
-	w.counts.lastSuccess.Store(max(r.LastSuccess.Unix(), 0))
-	if !r.Tick.IsZero() && !r.Triggered {
-		w.counts.lateness.Store(int64(r.Start.Sub(r.Tick) - r.Offset))
-	}
-	r, _ = w.updated(r)
-	due, isSuspended := w.dueAt(r), w.isSuspended() || r.Suspend
-	if isSuspended {
-		due = time.Time{}
-	}
-	w.counts.nextTick.Store(&due)
-	w.noteSuspension(isSuspended)
+	return time.Time{}
 }

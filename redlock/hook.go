@@ -23,8 +23,9 @@ func init() {
 			h, held, err := w.holder(ctx, ttl, x)
 			return h, held, x.result(), err
 		},
-		Release: func(ctx context.Context, l *Lock, e wire.Ending) error { return l.unlock(ctx, &e) },
-		Floor:   func(w *Witness) uint64 { return max(w.memory.Highest(), w.m.clockFloor()) },
+		Release:   func(ctx context.Context, l *Lock, e wire.Ending) error { return l.unlock(ctx, &e) },
+		Floor:     func(w *Witness) uint64 { return max(w.memory.Highest(), w.m.clockFloor()) },
+		Subscribe: func(w *Witness, wake func()) hook.Subscription { return w.m.subscribe(w.key, wake) },
 		RefusesUser: func(err error) bool {
 			return transport.IsUnauthenticated(err) || transport.IsForbidden(err)
 		},

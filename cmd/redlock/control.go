@@ -76,7 +76,7 @@ func suspend(ctx context.Context, t target) (string, error) {
 	if err := t.checkObeys(ctx); err != nil {
 		return "", err
 	}
-	if err := runs.Suspend(ctx, t.manager, t.keys); err != nil {
+	if err := t.send(ctx, runs.Suspend); err != nil {
 		return "", fmt.Errorf("cannot suspend %s: %w", t.name, err)
 	}
 	switch {
@@ -98,7 +98,7 @@ func resume(ctx context.Context, t target) (string, error) {
 			return "", err
 		}
 	}
-	if err := runs.Resume(ctx, t.manager, t.keys); err != nil {
+	if err := t.send(ctx, runs.Resume); err != nil {
 		return "", fmt.Errorf("cannot resume %s: %w", t.name, err)
 	}
 	switch {
@@ -115,7 +115,7 @@ func trigger(ctx context.Context, t target) (string, error) {
 	if err := t.checkObeys(ctx); err != nil {
 		return "", err
 	}
-	if err := runs.Trigger(ctx, t.manager, t.keys); err != nil {
+	if err := t.send(ctx, runs.Trigger); err != nil {
 		return "", fmt.Errorf("cannot trigger %s: %w", t.name, err)
 	}
 	switch {

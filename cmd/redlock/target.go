@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
@@ -21,17 +22,19 @@ type target struct {
 	control runs.Control
 }
 
-func (t *target) read(ctx context.Context) (err error) {
+func (t *target) read(ctx context.Context) error {
 	m := t.manager
 	t.holder, _ = candidate.Read(ctx, m, t.keys) // it only makes the answer more precise
-	if t.last, err = runs.Read(ctx, m, t.keys.LastRun); err == nil {
-		t.control, err = runs.ReadControl(ctx, m, t.keys, t.last)
-		t.control = t.control.Since(t.last.Since)
-	}
+	s, err := runs.ReadState(ctx, m, t.keys)
+	t.last, t.control = s.Shown(), s.Requests()
 	if candidate.IsForbidden(err) {
 		return fmt.Errorf("cannot read %s: the Redis user needs ~%s*: %w", t.name, t.keys.ControlLock, err)
 	}
 	return err
+}
+
+func (t target) send(ctx context.Context, request runs.Request) error {
+	return request.Send(ctx, t.manager, t.keys, time.Time{})
 }
 
 func (t target) isRunning() bool {
@@ -40,7 +43,7 @@ func (t target) isRunning() bool {
 
 // checkIsJob refuses an election, and a name that Redis does not know.
 func (t target) checkIsJob(ctx context.Context) error {
-	if t.last != (runs.LastRun{}) {
+	if !t.last.IsEmpty() {
 		return nil
 	}
 	epoch, _ := t.manager.LastToken(ctx, t.keys.Epoch) // without it, the name is refused as unknown

@@ -126,6 +126,9 @@ func (c *Candidate) floor(known uint64, timeout Timeout) func(context.Context) (
 			// err is not wrapped: a DeadlineExceeded would say that the caller has given up.
 			err = fmt.Errorf("Config.FenceFloor: no result within %s, %v: %v", timeout.Name, timeout.After, err)
 		}
-		return max(floor, known), err
+		if err != nil {
+			return 0, floorError{err}
+		}
+		return max(floor, known), nil
 	}
 }

@@ -34,6 +34,14 @@ func IsSplit(err error) bool {
 	return errors.As(err, &q) && q.Split()
 }
 
+// floorError is an error of Config.FenceFloor.
+type floorError struct{ error }
+
+func (e floorError) Unwrap() error { return e.error }
+
+// IsOfFenceFloor reports whether an attempt has failed because Config.FenceFloor has.
+func IsOfFenceFloor(err error) bool { return errors.As(err, new(floorError)) }
+
 // IsForbidden reports whether the Redis user lacks a right.
 func IsForbidden(err error) bool {
 	return anyNode(err, func(err error) bool { return redis.HasErrorPrefix(err, "NOPERM") })

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
+	"github.com/ndyakov/go-redlock/internal/hook"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -96,6 +97,9 @@ func Watch(m *redlock.Manager, keys Keys, period time.Duration) *redlock.Watch {
 	w.Poll, w.Metadata = beforeJitter(period), true
 	return w
 }
+
+// Subscribe calls wake when the lease has been released, or may have been. wake must not block.
+func (c *Candidate) Subscribe(wake func()) hook.Subscription { return leases.Subscribe(c.witness, wake) }
 
 // RetryAfter returns a random time from two thirds of period to all of it, so that candidates that began together drift apart.
 func RetryAfter(period time.Duration) time.Duration { return backoff.Jittered(beforeJitter(period)) }

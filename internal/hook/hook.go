@@ -1,4 +1,4 @@
-// Package hook gives package candidate the operations on leases that only elections need, so that package redlock does not export
+// Package hook gives package candidate the operations on leases that only elections and jobs need, so that package redlock does not export
 // them. The types of redlock are parameters here, because redlock imports this package.
 package hook
 
@@ -23,8 +23,26 @@ type Leases[Lock, Witness, Holder any] struct {
 	// Floor returns the number that the next fencing token must exceed, by what w has seen, and by the clock with Config.Volatile.
 	Floor func(w Witness) uint64
 
+	// Subscribe calls wake when the lease of w has been released, or may have been. wake must not block. Unlike a Watch, a
+	// Subscription needs no goroutine that waits.
+	Subscribe func(w Witness, wake func()) Subscription
+
 	// RefusesUser reports whether the error of a node says that the password is wrong, or that the user lacks a right.
 	RefusesUser func(error) bool
+}
+
+// Subscription hears of the releases of one lease, until it is closed.
+type Subscription interface {
+	// Take returns what has been heard since its last call. Call it before the lease is read.
+	Take() News
+	Close()
+}
+
+// News is what a Subscription has heard.
+type News struct {
+	IsReleased bool
+	HadGap     bool // it has begun, or begun again, so Redis may have restarted before
+	IsDeaf     bool // it hears nothing at present, so the caller has to poll
 }
 
 var registered any

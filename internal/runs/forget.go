@@ -16,23 +16,36 @@ var ErrRunning = errors.New("a run is in progress, or may be: try again when it 
 // forgetPatience is how long Forget waits for a holder that runs nothing, such as another replica in Forget.
 const forgetPatience = time.Second
 
-// Forget deletes what Redis has of the job, except the counter and the record of the lock delay, which keep its tokens growing.
-func (j *Job) Forget(ctx context.Context) error {
+// Forgotten is what stays of a job after Forget. Deleting its record would not be enough: replicas write back what they remember,
+// and with Redlock a node that was away still has it.
+type Forgotten struct {
+	At    time.Time `json:"at"`             // later than every request to that job
+	Since time.Time `json:"since,omitzero"` // its Job.Since, if its program has forgotten it
+}
+
+// Forget deletes the past of the job. The counter and the record of the lock delay stay, and keep its tokens growing. Replicas that
+// still have the job begin it anew.
+func (j *Job) Forget(ctx context.Context) error { return j.forget(ctx, false) }
+
+// Delete is Forget by the job's own program. If the job has a Since, it stands for something that is gone, so all replicas end it.
+func (j *Job) Delete(ctx context.Context) error { return j.forget(ctx, true) }
+
+func (j *Job) forget(ctx context.Context, isDeleted bool) error {
 	for end := time.Now().Add(forgetPatience); ; {
 		r, err := j.Read(ctx)
 		if err != nil {
 			return err
 		}
-		c, err := j.ReadControl(ctx, r)
+		c, err := j.ReadControl(ctx)
 		if err != nil && !candidate.IsForbidden(err) {
 			return err
 		}
-		if r == (LastRun{}) && c == (Control{}) {
+		if r.IsEmpty() && c == (Control{}) {
 			return nil
 		}
 		switch term, err := j.Acquire(ctx, r.Fence); {
 		case err == nil:
-			return j.deleteKeys(ctx, term)
+			return j.replaceKeys(ctx, term, State{r, c}.forgotten(isDeleted, time.Now().Round(0)))
 		case !candidate.IsContended(err):
 			return err
 		case r.Outcome == Running || time.Now().After(end) || !backoff.Sleep(ctx, backoff.Jittered(forgetPatience/50)):
@@ -41,11 +54,26 @@ func (j *Job) Forget(ctx context.Context) error {
 	}
 }
 
-func (j *Job) deleteKeys(ctx context.Context, t *candidate.Term) error {
+func (s State) forgotten(isDeleted bool, now time.Time) Forgotten {
+	c, r := s.Requests(), s.Shown()
+	f := Forgotten{At: after(now, r.Forgotten.At, c.Suspension.ChangedAt, c.TriggeredAt, c.Stop.At)}
+	switch {
+	case r.IsEmpty():
+		f.Since = r.Forgotten.Since
+	case isDeleted:
+		f.Since = r.Since
+	}
+	return f
+}
+
+func (j *Job) replaceKeys(ctx context.Context, t *candidate.Term, f Forgotten) error {
 	defer t.Release(ctx)
 	t.SetEffect(wire.DeleteHistory)
+	if err := j.Write(ctx, t, LastRun{Forgotten: f}); err != nil {
+		return err
+	}
 	keys := j.candidate.Keys
-	for _, key := range []string{keys.ControlFence, keys.Control, keys.LastRun} { // the last one says that work is left
+	for _, key := range []string{keys.ControlFence, keys.Control} { // the last one says that work is left
 		if err := t.Lock.Store(ctx, key, "", time.Millisecond); err != nil && !candidate.IsForbidden(err) {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/go-logr/logr"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/hook"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -21,12 +22,12 @@ type Settings struct {
 
 // Job is the candidate and the last run of one job. Each run has a term of its own.
 type Job struct {
-	settings  Settings
+	settings  *Settings
 	candidate *candidate.Candidate
 }
 
 // NewJob returns a Job. It does no I/O.
-func (s Settings) NewJob(name string, log logr.Logger) *Job {
+func (s *Settings) NewJob(name string, log logr.Logger) *Job {
 	cfg := candidate.Config{Manager: s.Manager, Namespace: s.Namespace, Name: name, Identity: s.Identity, NoHistory: s.NoHistory, Logger: log}
 	if s.FenceFloor != nil {
 		cfg.FenceFloor = func(ctx context.Context) (uint64, error) { return s.FenceFloor(ctx, name) }
@@ -53,13 +54,18 @@ func (j *Job) Read(ctx context.Context) (LastRun, error) {
 	return Read(ctx, j.settings.Manager, j.candidate.Keys.LastRun)
 }
 
-// ReadControl returns the requests to the job, whose last run is r.
-func (j *Job) ReadControl(ctx context.Context, r LastRun) (Control, error) {
-	return ReadControl(ctx, j.settings.Manager, j.candidate.Keys, r)
+// ReadControl returns the requests to the job, as they are stored.
+func (j *Job) ReadControl(ctx context.Context) (Control, error) {
+	return readControl(ctx, j.settings.Manager, j.candidate.Keys)
 }
 
-// Watch returns a Watch that wakes at the end of each term, and after each request.
-func (j *Job) Watch() *redlock.Watch { return j.settings.Manager.Watch(j.candidate.Keys.Lease) }
+// Send stores a request to the job that has this Since.
+func (j *Job) Send(ctx context.Context, request Request, since time.Time) error {
+	return request.Send(ctx, j.settings.Manager, j.candidate.Keys, since)
+}
+
+// Subscribe calls wake at the end of each term, and after each request. wake must not block.
+func (j *Job) Subscribe(wake func()) hook.Subscription { return j.candidate.Subscribe(wake) }
 
 // Write stores the last run.
 func (j *Job) Write(ctx context.Context, t *candidate.Term, r LastRun) error {

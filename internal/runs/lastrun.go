@@ -2,6 +2,7 @@
 package runs
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,7 +21,8 @@ const (
 	Running   Outcome = "running" // or its process has died
 	Succeeded Outcome = "succeeded"
 	Failed    Outcome = "failed"
-	Ended     Outcome = "ended" // its result is unknown
+	Cancelled Outcome = "cancelled" // by a request to stop it
+	Ended     Outcome = "ended"     // its result is unknown
 
 	// Interrupted is never stored in the last run, which stays Running so that it is taken over.
 	Interrupted Outcome = "interrupted"
@@ -51,7 +53,7 @@ type Run struct {
 // LastRun is what Redis knows of a job.
 type LastRun struct {
 	Run
-	Through     time.Time `json:"through,omitzero"` // ticks up to this time have begun, were missed, or are older than the job
+	Through     time.Time `json:"through,omitzero"` // ticks up to this time are accounted for, except the one that is Waiting
 	LastSuccess time.Time `json:"lastSuccess,omitzero"`
 	LastMissed  time.Time `json:"lastMissed,omitzero"` // a tick
 
@@ -68,6 +70,14 @@ type LastRun struct {
 	Suspension  Suspension `json:"suspension,omitzero"`  // the latest of the Control that a replica has seen
 	TriggeredAt time.Time  `json:"triggeredAt,omitzero"` // see triggersThrough
 
+	// Likewise, and formats before 11 drop them.
+	Waiting    time.Time `json:"waiting,omitzero"`     // a tick that was due when the job was changed, and has not begun
+	Fault      string    `json:"fault,omitempty"`      // of the Schedule, which is why there is no Next
+	AskedAt    time.Time `json:"askedAt,omitzero"`     // a replica with an older schedule asks whether any has this one
+	AnsweredAt time.Time `json:"answeredAt,omitzero"`  // when one last had it
+	FirstFence uint64    `json:"firstFence,omitempty"` // of the job's first run
+	Forgotten  Forgotten `json:"forgotten,omitzero"`   // the former job with this name
+
 	// CountedAgo is the time since the start of the last run that counts for redlock run --within, or 0. It is stored as the TTL of
 	// the key, so that no clocks are compared.
 	CountedAgo time.Duration `json:"-"`
@@ -80,13 +90,19 @@ const (
 	maxError = 500 // bytes
 )
 
+// IsEmpty reports whether no job is stored. One may have been forgotten.
+func (r LastRun) IsEmpty() bool { return r == LastRun{Forgotten: r.Forgotten} }
+
+// FirstTick returns the earliest tick that is not accounted for, or the zero Time.
+func (r LastRun) FirstTick() time.Time { return cmp.Or(r.Waiting, r.Next) }
+
 // IsScheduled reports whether package cronjob runs the job, in format 8 or later.
 func (r LastRun) IsScheduled() bool { return !r.ScheduledAt.IsZero() || !r.Created.IsZero() }
 
 // Begin returns r with a new run.
 func (r LastRun) Begin(tick time.Time, identity string, epoch uint64, now time.Time) LastRun {
 	if r.IsScheduled() {
-		r.TriggeredAt = r.triggersThrough()
+		r.TriggeredAt, r.FirstFence = r.triggersThrough(), r.firstFence(epoch)
 	}
 	former := r.Run
 	r.Run = Run{Tick: tick, Identity: identity, Fence: epoch, Attempt: 1, Start: now, Outcome: Running}
@@ -108,9 +124,17 @@ func (r LastRun) BeginTriggered(at time.Time, identity string, epoch uint64, now
 	if now.Before(at) { // the clock of the caller is ahead
 		tick = now
 	}
+	r.TriggeredAt, r.FirstFence, r.CountedAgo = at, r.firstFence(epoch), 0
 	r.Run = Run{Tick: tick, Identity: identity, Fence: epoch, Attempt: 1, Start: now, Outcome: Running, Triggered: true}
-	r.TriggeredAt, r.CountedAgo = at, 0
 	return r
+}
+
+// firstFence returns the FirstFence that r has once a run with this epoch has begun.
+func (r LastRun) firstFence(epoch uint64) uint64 {
+	if r.Outcome == "" {
+		return epoch
+	}
+	return r.FirstFence
 }
 
 // maxEarly is how far the clock of a crontab may be ahead.
@@ -144,6 +168,9 @@ func (r Run) HasResult() bool { return r.HasStopped() && r.Outcome != Running }
 // ErrUnknown is the result of a run that its scheduler does not tell.
 var ErrUnknown = errors.New("the result is unknown")
 
+// ErrStopped is the result of a run that was stopped by a request.
+var ErrStopped = errors.New("the run was stopped by a request")
+
 // Finish returns r with the result of its run.
 func (r LastRun) Finish(result error, now time.Time) LastRun {
 	switch r.End = now; result {
@@ -151,6 +178,8 @@ func (r LastRun) Finish(result error, now time.Time) LastRun {
 		r.Outcome, r.LastSuccess = Succeeded, now
 	case ErrUnknown:
 		r.Outcome = Ended
+	case ErrStopped:
+		r.Outcome = Cancelled
 	default:
 		text := result.Error()
 		r.Outcome, r.Error = Failed, strings.ToValidUTF8(text[:min(len(text), maxError)], "")
@@ -167,7 +196,7 @@ func Read(ctx context.Context, m *redlock.Manager, key string) (r LastRun, err e
 	if !strings.HasPrefix(value, "{") || json.Unmarshal([]byte(value), &r) != nil { // format 1 has only the identity
 		r = LastRun{Run: Run{Identity: value, Outcome: Ended, Start: time.Now().Add(ttl - Keep).Round(time.Second)}}
 	}
-	if ttl > 0 {
+	if ttl > 0 && !r.IsEmpty() {
 		r.CountedAgo = max(Keep-ttl, 1)
 	}
 	return r, nil

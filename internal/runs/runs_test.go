@@ -78,7 +78,7 @@ func TestSummarySaysHowTheLastRunHasEnded(t *testing.T) {
 		{LastRun{Run: Run{Outcome: Succeeded}, Next: tick, Suspend: true}, 0, "succeeded", false},
 		{next(LastRun{}, time.Hour), 9, "overdue: the tick of 2026-01-02 04:00:00 +00:00 waits for a holder of the lease that runs no job", true},
 	} {
-		if s := summarize(c.lastRun, Control{}, c.held, tick.Add(2*time.Hour)); s.Result != c.want || s.Bad != c.bad {
+		if s := NewSummary(c.lastRun, Control{}, c.held, tick.Add(2*time.Hour)); s.Result != c.want || s.Bad != c.bad {
 			t.Errorf("%+v is %q, bad %v; want %q, %v", c.lastRun, s.Result, s.Bad, c.want, c.bad)
 		}
 	}

@@ -16,31 +16,36 @@ type Summary struct {
 	IsRunning   bool      `json:"running"`
 	IsSuspended bool      `json:"suspended"`              // by a request, or by its program
 	IsTriggered bool      `json:"triggerWaits,omitempty"` // and that run has not begun
-	NextRun     time.Time `json:"nextRun,omitzero"`       // the next tick with its offset; zero while it is suspended
-	Result      string    `json:"result"`
+	NextRun     time.Time `json:"nextRun,omitzero"`       // of a retry, or of the next tick unless it is suspended
+	Result      string    `json:"result"`                 // the text of the Problem, or else the Outcome
 	Bad         bool      `json:"bad,omitempty"`
+	Reason      Reason    `json:"reason,omitempty"` // if it is Bad
 }
 
 // Summarize returns the state of a job, or nil if there is none, or if the Redis user may not read it. held is the fencing token of
 // the job's lease as the caller has just read it, or 0.
 func Summarize(ctx context.Context, m *redlock.Manager, keys candidate.Keys, held uint64) (*Summary, error) {
-	r, err := Read(ctx, m, keys.LastRun)
-	if err == nil && r.Outcome == Running && r.Fence != held { // it may have begun since, and even ended
-		r, held, err = readWithHolder(ctx, m, keys)
-	}
-	if candidate.IsForbidden(err) {
-		return nil, nil
-	}
-	if err != nil || r == (LastRun{}) {
+	s, held, err := Observe(ctx, m, keys, held)
+	if err != nil || s.Shown().IsEmpty() {
 		return nil, err
 	}
-	var c Control
-	if r.IsScheduled() {
-		if c, err = ReadControl(ctx, m, keys, r); err != nil && !candidate.IsForbidden(err) {
-			return nil, err
-		}
+	return NewSummary(s.Shown(), s.Requests(), held, time.Now()), nil
+}
+
+// Observe reads what a Summary is made of: the State as far as the Redis user may read it, and held anew if that is outdated.
+func Observe(ctx context.Context, m *redlock.Manager, keys candidate.Keys, held uint64) (_ State, _ uint64, err error) {
+	var s State
+	s.Record, err = Read(ctx, m, keys.LastRun)
+	if err == nil && s.Record.Outcome == Running && s.Record.Fence != held { // it may have begun since, and even ended
+		s.Record, held, err = readWithHolder(ctx, m, keys)
 	}
-	return summarize(r, c.Since(r.Since), held, time.Now()), nil
+	if mayHavePreview := s.Record.IsEmpty() && held == 0; err == nil && (s.Record.IsScheduled() || mayHavePreview) {
+		s.Control, err = readControl(ctx, m, keys)
+	}
+	if candidate.IsForbidden(err) {
+		err = nil
+	}
+	return s, held, err
 }
 
 func readWithHolder(ctx context.Context, m *redlock.Manager, keys candidate.Keys) (r LastRun, held uint64, err error) {
@@ -51,19 +56,26 @@ func readWithHolder(ctx context.Context, m *redlock.Manager, keys candidate.Keys
 	return r, h.Epoch, err
 }
 
-func summarize(r LastRun, c Control, held uint64, now time.Time) *Summary {
+// NewSummary describes the job with this record and these requests, whose lease has the fencing token held.
+func NewSummary(r LastRun, c Control, held uint64, now time.Time) *Summary {
 	s := &Summary{
 		LastRun: r, IsRunning: r.Outcome == Running && r.Fence == held, IsSuspended: c.Suspension.IsOn || r.Suspend, IsTriggered: r.Awaits(c),
+		Result: cmp.Or(string(r.Outcome), "waits for its first tick"),
 	}
-	if !s.IsSuspended && !r.Next.IsZero() {
-		s.NextRun = r.Next.Add(r.Offset)
+	if c.Stops(r) {
+		s.RetryAt = time.Time{}
 	}
-	if problem := s.problem(c, held, now); problem != "" {
-		s.Result, s.Bad = problem, true
-	} else {
-		s.Result = cmp.Or(string(r.Outcome), "waits for its first tick")
-	}
+	s.NextRun = Earliest(s.TickDue(), s.RetryAt)
+	s.SetProblem(s.findProblem(c, held, now))
 	return s
+}
+
+// TickDue returns when the run of the next tick is due. That is the zero Time if there is no such tick, or if the job is suspended.
+func (s *Summary) TickDue() time.Time {
+	if s.IsSuspended || s.FirstTick().IsZero() {
+		return time.Time{}
+	}
+	return s.FirstTick().Add(s.Offset)
 }
 
 // LastOutcome is the Outcome of the last run, or Interrupted if that is Running without its lease.
@@ -74,37 +86,6 @@ func (s *Summary) LastOutcome() Outcome {
 	return s.Outcome
 }
 
-const (
-	// overdueAfter allows for clocks that differ, and for a lock delay.
-	overdueAfter = time.Minute
-
-	tickLayout = "2006-01-02 15:04:05 -07:00"
-)
-
-// problem says why the job is not running as it should, or returns "".
-func (s *Summary) problem(c Control, held uint64, now time.Time) string {
-	switch isOverdue := !s.NextRun.IsZero() && now.Sub(s.NextRun) > overdueAfter; {
-	case s.LastOutcome() == Interrupted:
-		return "interrupted: its process died, stopped or lost the lease"
-	case isOverdue && s.IsRunning:
-		return "overdue: the tick of " + s.Next.Format(tickLayout) + " waits for this run"
-	case isOverdue && held != 0 && held != s.Fence:
-		return "overdue: the tick of " + s.Next.Format(tickLayout) + " waits for a holder of the lease that runs no job"
-	case isOverdue:
-		return "overdue: no replica has begun the tick of " + s.Next.Format(tickLayout)
-	case s.IsTriggered && !s.IsRunning && now.Sub(c.TriggeredAt) > overdueAfter && now.Sub(s.End) > overdueAfter:
-		return "overdue: no replica has begun the run that was triggered at " + c.TriggeredAt.Format(tickLayout)
-	case s.LastMissed.After(s.Tick):
-		return "missed the tick of " + s.LastMissed.Format(tickLayout)
-	case !s.RetryAt.IsZero():
-		return "failed, with a retry at " + s.RetryAt.Format(tickLayout) + ": " + s.Error
-	case s.Outcome == Failed:
-		return "failed: " + s.Error
-	default:
-		return ""
-	}
-}
-
 // History returns the terms of the job, the oldest first. The reason of a run of package cronjob is its Outcome, or Interrupted.
 func (r LastRun) History(ctx context.Context, m *redlock.Manager, keys candidate.Keys) ([]redlock.Term, error) {
 	counter := keys.Epoch
@@ -112,5 +93,13 @@ func (r LastRun) History(ctx context.Context, m *redlock.Manager, keys candidate
 		counter = keys.Fence
 	}
 	terms, err := m.History(ctx, keys.Lease, counter)
-	return slices.DeleteFunc(terms, func(t redlock.Term) bool { return t.Start.Before(r.Since) }), err // those of a former job
+	return slices.DeleteFunc(terms, r.isOfFormerJob), err
+}
+
+// isOfFormerJob reports whether t is older than the job of r. A triggered run can begin before a Since that is rounded up.
+func (r LastRun) isOfFormerJob(t redlock.Term) bool {
+	if r.FirstFence != 0 && t.Epoch >= r.FirstFence {
+		return false
+	}
+	return t.Start.Before(r.Since) || t.Start.Before(r.Forgotten.At)
 }

@@ -34,7 +34,7 @@ func TestUserOfJobs(t *testing.T) {
 		awaitStatus(jobs.Trigger(t.Context(), "my-job"), func(s cronjob.Status) bool { return len(s.Runs) == runs && !s.Running })
 	}
 	awaitStatus(errors.Join(jobs.Resume(t.Context(), "my-job"), jobs.Forget(t.Context(), "my-job")), func(cronjob.Status) bool {
-		return len(s.admin.Keys(t.Context(), "*").Val()) == 2
+		return len(s.admin.Keys(t.Context(), "*").Val()) == 3
 	})
 	if refused := s.refused(t); len(refused) > 0 {
 		t.Errorf("the user was refused %q", refused)

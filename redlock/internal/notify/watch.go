@@ -8,8 +8,9 @@ import (
 
 // Watch collects what the nodes publish on one channel. It is safe for concurrent use.
 type Watch struct {
-	channel string
-	changed chan struct{}
+	channel  string
+	changed  chan struct{}
+	onChange func(Notices) // takes the place of changed
 
 	mu            sync.Mutex
 	nodes         []notice // by node
@@ -37,6 +38,11 @@ type Notices struct {
 // NewWatch returns a Watch for the Listeners of so many nodes.
 func NewWatch(channel string, nodes int) *Watch {
 	return &Watch{channel: channel, changed: make(chan struct{}, 1), nodes: make([]notice, nodes)}
+}
+
+// NewWatchFunc is NewWatch for a caller that does not wait. onChange must not block, nor call the Watch or a Listener.
+func NewWatchFunc(channel string, nodes int, onChange func(Notices)) *Watch {
+	return &Watch{channel: channel, onChange: onChange, nodes: make([]notice, nodes)}
 }
 
 // Channel returns the name of the channel.
@@ -92,8 +98,14 @@ func (w *Watch) update(node int, add, remove notice) {
 	defer w.mu.Unlock()
 	before := w.notices()
 	w.nodes[node] = w.nodes[node]&^remove | add
-	if now := w.notices(); now != before {
-		w.mayHaveMissed = w.mayHaveMissed || now.Subscribed && !before.Subscribed
+	now := w.notices()
+	if now == before {
+		return
+	}
+	w.mayHaveMissed = w.mayHaveMissed || now.Subscribed && !before.Subscribed
+	if w.onChange != nil {
+		w.onChange(w.notices())
+	} else {
 		signal(w.changed)
 	}
 }

@@ -1,0 +1,154 @@
+package cronjob
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"github.com/ndyakov/go-redlock/internal/runs"
+)
+
+// version is a job as a call of Set has given it.
+type version struct {
+	Job
+	at     time.Time     // when this replica got it
+	offset time.Duration // from a tick to its run
+}
+
+// newVersion returns a version of the job whose name, with the namespace, is fullName.
+func newVersion(j Job, fullName string, at time.Time) version {
+	v := version{Job: j, at: at}
+	if j.Spread > 0 {
+		sum := sha256.Sum256([]byte(fullName))
+		v.offset = time.Duration(binary.BigEndian.Uint64(sum[:]) % uint64(j.Spread)).Truncate(time.Millisecond)
+	}
+	return v
+}
+
+// next returns the first tick after t, or the zero Time.
+func (j *Job) next(t time.Time) time.Time {
+	tick, _ := j.nextOrFault(t)
+	return tick
+}
+
+// nextOrFault is next, and also tells a Schedule that is broken from one that has ended.
+func (j *Job) nextOrFault(t time.Time) (tick time.Time, fault string) {
+	t = t.Round(0).In(j.TimeZone)
+	if tick = j.Schedule.Next(t); tick.IsZero() || tick.After(t) {
+		return tick, ""
+	}
+	return time.Time{}, fmt.Sprintf("the Schedule, a %T, gives %s as the tick after %s: its Next must return a later time, or the zero Time",
+		j.Schedule, tick.Format(time.RFC3339Nano), t.Format(time.RFC3339Nano))
+}
+
+// isAfter reports whether r is of a former job with the same name.
+func (j *Job) isAfter(r runs.LastRun) bool { return r.Through.Before(j.Since) }
+
+// hasNextTick reports whether r has the next tick of this schedule. Schedules cannot be compared in any other way.
+func (j *Job) hasNextTick(r runs.LastRun) bool {
+	tick, fault := j.nextOrFault(r.Through)
+	return r.Next.Equal(tick) && (r.Fault == "") == (fault == "")
+}
+
+// agrees reports whether v is in force in r.
+func (v *version) agrees(r runs.LastRun) bool {
+	return r.Suspend == v.Suspend && r.Offset == v.offset && v.hasNextTick(r)
+}
+
+// mergeEdits returns the versions without the edits that move no tick: those take the place of the version before, and keep its time.
+// So setting the same job again changes nothing. through is that of the record.
+func mergeEdits(versions []version, through time.Time) []version {
+	if len(versions) == 1 {
+		return versions
+	}
+	merged := []version{versions[0]}
+	for _, v := range versions[1:] {
+		former := &merged[len(merged)-1]
+		from := through
+		if len(merged) > 1 || through.IsZero() {
+			from = runs.Latest(through, former.at)
+		}
+		if v.continues(former, from) {
+			former.Job = v.Job
+		} else {
+			merged = append(merged, v)
+		}
+	}
+	return merged
+}
+
+// maxCompared bounds the ticks by which two versions are compared.
+const maxCompared = 1000
+
+// continues reports whether v has the ticks of former, from a time up to the first one after the edit.
+func (v *version) continues(former *version, from time.Time) bool {
+	if v.Suspend != former.Suspend || v.offset != former.offset || !v.Since.Equal(former.Since) {
+		return false
+	}
+	for range maxCompared {
+		tick, fault := former.nextOrFault(from)
+		if !v.hasNextTick(runs.LastRun{Through: from, Next: tick, Fault: fault}) {
+			return false
+		}
+		if tick.IsZero() || tick.After(v.at) {
+			break
+		}
+		from = tick
+	}
+	return true
+}
+
+// applyEdits puts each version in force, unless the record has a newer schedule.
+func (l *ledger) applyEdits(versions []version) {
+	for i := range versions {
+		switch v := &versions[i]; {
+		case l.Through.IsZero() || v.isAfter(l.LastRun):
+			l.beginJob(v)
+		case l.ScheduledAt.IsZero(): // a command or an early format has written the record, without a next tick
+			l.setSchedule(v)
+		case !v.at.After(l.ScheduledAt):
+		case i > 0 && versions[i-1].agrees(l.LastRun):
+			l.changeSchedule(&versions[i-1], v, v.at)
+		case !v.agrees(l.LastRun):
+			l.changeSchedule(nil, v, v.at)
+		}
+	}
+}
+
+// beginJob replaces the record with that of a new job. Its ticks count from its Since only while it is young: an older job may have
+// run ticks that Redis has lost.
+func (l *ledger) beginJob(v *version) {
+	origin := runs.Latest(v.Since.Round(0), runs.Earliest(runs.Latest(v.at, l.Forgotten.At), l.now))
+	if origin.Sub(v.Since) < v.StartingDeadline && !l.Forgotten.At.After(v.Since) {
+		origin = v.Since.Round(0)
+	}
+	l.LastRun, l.missed = runs.LastRun{Through: origin, Created: origin, Forgotten: l.Forgotten}, 0
+	l.setSchedule(v)
+}
+
+// changeSchedule lets v take the place of former at a time. former is nil if this replica has never had it.
+func (l *ledger) changeSchedule(former, v *version, at time.Time) {
+	at = runs.Earliest(at, l.now) // the clock may have been set back
+	if former == nil && v.hasNextTick(l.LastRun) {
+		former = v
+	}
+	l.passTicks(former, at)
+	if !l.Next.Equal(v.next(l.Through)) {
+		l.Through = runs.Latest(l.Through, at)
+	}
+	l.setSchedule(v)
+}
+
+// setSchedule gives the record the tick of v that follows Through.
+func (l *ledger) setSchedule(v *version) {
+	l.Next, l.Fault = v.nextOrFault(l.Through)
+	l.Offset, l.Zone, l.ScheduledAt, l.AskedAt = v.offset, v.zone(l.now), v.at, time.Time{}
+	l.Since = runs.Latest(l.Since, v.Since.Round(0)) // this replica may still have a former job
+	if l.Suspend = v.Suspend; l.Suspend {
+		l.Waiting = time.Time{}
+	}
+	l.isChanged = true
+}
+
+func (j *Job) zone(now time.Time) string { return now.In(j.TimeZone).Format("MST") }

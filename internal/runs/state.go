@@ -1,0 +1,83 @@
+package runs
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// State is all that Redis has of a job, except its lease and its history.
+type State struct {
+	Record  LastRun
+	Control Control
+}
+
+// ReadState returns the State of a job. If only its Control cannot be read, it returns the Record with the error.
+func ReadState(ctx context.Context, m *redlock.Manager, keys candidate.Keys) (s State, err error) {
+	if s.Record, err = Read(ctx, m, keys.LastRun); err == nil {
+		s.Control, err = readControl(ctx, m, keys)
+	}
+	return s, err
+}
+
+func readControl(ctx context.Context, m *redlock.Manager, keys candidate.Keys) (c Control, err error) {
+	value, _, err := m.Load(ctx, keys.Control)
+	if err != nil || json.Unmarshal([]byte(value), &c) != nil {
+		return Control{}, err // the next request replaces one that is damaged
+	}
+	return c, nil
+}
+
+// Requests returns what has been asked of the job. The Record has a copy of the suspension, in case Redis loses the Control.
+func (s State) Requests() Control {
+	return s.Control.Merge(Control{Suspension: s.Record.Suspension}).For(s.Shown())
+}
+
+// Preview is a schedule that a replica cannot store in the record yet, because a lock delay or a run keeps it from the lease. It only
+// tells people what to expect. No replica acts on it.
+type Preview struct {
+	Over        string        `json:"over"` // the revision of the record; the Preview is void for any other
+	Next        time.Time     `json:"next,omitzero"`
+	Offset      time.Duration `json:"offset,omitempty"`
+	ScheduledAt time.Time     `json:"scheduledAt"`
+	Since       time.Time     `json:"since,omitzero"`
+	Suspend     bool          `json:"suspend,omitempty"`
+	Fault       string        `json:"fault,omitempty"`
+}
+
+// revision changes whenever a job is stored or forgotten, and when a tick is accounted for or a run ends.
+func (r LastRun) revision() string {
+	return fmt.Sprintf("%d.%d.%d", r.Through.UnixMilli(), r.End.UnixMilli(), r.Forgotten.At.UnixMilli())
+}
+
+// Shown returns the record as people should see it: with the Preview.
+func (s State) Shown() LastRun { return s.WithPreview(s.Record) }
+
+// WithPreview is Shown for a record r that a replica has yet to store.
+func (s State) WithPreview(r LastRun) LastRun {
+	p := s.Control.Preview
+	if p == nil || p.Over != s.Record.revision() || !p.ScheduledAt.After(r.ScheduledAt) {
+		return r
+	}
+	if r.Through.Before(p.Since) {
+		r = LastRun{Forgotten: r.Forgotten}
+	}
+	r.Next, r.Offset, r.ScheduledAt, r.Since, r.Suspend, r.Fault = p.Next, p.Offset, p.ScheduledAt, p.Since, p.Suspend, p.Fault
+	return r
+}
+
+// PreviewOf returns a Preview of the schedule in r, or nil if people see that schedule already, or a newer one.
+func (s State) PreviewOf(r LastRun) *Preview {
+	shown := s.Shown()
+	isSame := r.Next.Equal(shown.Next) && r.Offset == shown.Offset && r.Suspend == shown.Suspend && r.Since.Equal(shown.Since)
+	if isSame && shown.IsScheduled() || !r.ScheduledAt.After(shown.ScheduledAt) {
+		return nil
+	}
+	return &Preview{
+		Over: s.Record.revision(), Next: r.Next, Offset: r.Offset, ScheduledAt: r.ScheduledAt, Since: r.Since, Suspend: r.Suspend, Fault: r.Fault,
+	}
+}
