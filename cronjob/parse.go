@@ -1,0 +1,275 @@
+package cronjob
+
+import (
+	"errors"
+	"fmt"
+	"math/bits"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/robfig/cron/v3"
+)
+
+// Parse reads a schedule as a Kubernetes CronJob does: five fields (minute, hour, day of month, month, day of week), or one of
+// @yearly, @annually, @monthly, @weekly, @daily, @midnight and @hourly. If both day fields are restricted, either may match. Sunday is
+// 0 or 7. "@every 90m" gives an Every, of at least a second. Anything else is an error, and so is a date that does not exist.
+//
+// The zone is Job.TimeZone. When its clocks change, a fixed time such as "30 2 * * *" ticks once: at the end of the gap if it is
+// skipped, and the first time if it is repeated. A schedule with * in its minute or hour, or with all hours, follows the clock: it
+// has no ticks in a skipped hour, and goes on through a repeated one.
+func Parse(text string) (Schedule, error) {
+	schedule, err := parseSchedule(text)
+	if err != nil {
+		return nil, fmt.Errorf("cronjob: schedule %q: %w", text, err)
+	}
+	return schedule, nil
+}
+
+const giveFiveFields = "give five (minute, hour, day of month, month, day of week), without spaces in a list"
+
+func parseSchedule(text string) (Schedule, error) {
+	words := strings.Fields(text)
+	switch {
+	case len(words) == 0:
+		return nil, errors.New(`it is empty: give five fields such as "30 2 * * *", or a macro such as @daily`)
+	case strings.Contains(text, "TZ="):
+		return nil, errors.New("it names a time zone: give the zone in Job.TimeZone")
+	case words[0] == "@every":
+		return parseEvery(strings.Join(words[1:], " "))
+	case strings.HasPrefix(words[0], "@"):
+		return parseMacro(text)
+	case len(words) == 1:
+		return nil, errors.New("it has 1 field: " + giveFiveFields)
+	case len(words) != len(cronFields):
+		return nil, fmt.Errorf("it has %d fields: %s", len(words), giveFiveFields)
+	default:
+		return parseFields(text, words)
+	}
+}
+
+func parseEvery(text string) (Schedule, error) {
+	switch interval, err := time.ParseDuration(text); {
+	case err != nil:
+		return nil, fmt.Errorf("%q is not an interval: give one such as 90m or 1h30m, in the units h, m and s", text)
+	case interval < time.Second:
+		return nil, fmt.Errorf("the interval is %v: give at least 1s", interval)
+	default:
+		return Every(interval), nil
+	}
+}
+
+func parseMacro(text string) (Schedule, error) {
+	c, err := newCalendar(text, strings.TrimSpace(text))
+	if err != nil {
+		return nil, errors.New("it is not a known macro: " +
+			"give just @yearly, @annually, @monthly, @weekly, @daily, @midnight or @hourly, or @every with an interval")
+	}
+	return c, nil
+}
+
+func parseFields(text string, words []string) (Schedule, error) {
+	var lists []string
+	for i, field := range cronFields {
+		list, err := field.standardList(words[i])
+		if err != nil {
+			return nil, fmt.Errorf("in the %s, %w", field.name, err)
+		}
+		lists = append(lists, list)
+	}
+	c, err := newCalendar(text, strings.Join(lists, " "))
+	if err != nil {
+		return nil, err
+	}
+	if c.nextReading(time.Unix(0, 0).UTC()).IsZero() {
+		return nil, errors.New("it never ticks, because none of its months has such a day: give an earlier day or another month")
+	}
+	if minuteAndHour := words[0] + words[1]; strings.ContainsAny(minuteAndHour, "*?") {
+		c.followsClock = true
+	}
+	return c, nil
+}
+
+// cronField checks a field before the library reads it. The library passes over some mistakes, such as "9," and "*-5", and its
+// errors give no remedy.
+type cronField struct {
+	name     string
+	min, max int
+	names    []string // of the values from min on
+}
+
+const dayOfWeek = "day of week"
+
+var cronFields = [...]cronField{
+	{name: "minute", min: 0, max: 59},
+	{name: "hour", min: 0, max: 23},
+	{name: "day of month", min: 1, max: 31},
+	{name: "month", min: 1, max: 12, names: strings.Fields("jan feb mar apr may jun jul aug sep oct nov dec")},
+	{name: dayOfWeek, min: 0, max: 7, names: strings.Fields("sun mon tue wed thu fri sat")},
+}
+
+// standardList returns the text of a field in a form that the library takes.
+func (f cronField) standardList(list string) (string, error) {
+	var items []string
+	for item := range strings.SplitSeq(list, ",") {
+		if item == "" {
+			return "", fmt.Errorf("the list %q has an empty item: give a value on both sides of each comma, without spaces", list)
+		}
+		standard, err := f.standardItem(item)
+		if err != nil {
+			return "", err
+		}
+		items = append(items, standard)
+	}
+	return strings.Join(items, ","), nil
+}
+
+func (f cronField) standardItem(item string) (string, error) {
+	span, stepText, hasStep := strings.Cut(item, "/")
+	step, isNumber := wholeNumber(stepText)
+	switch {
+	case !hasStep:
+		step = 1
+	case !isNumber || step == 0:
+		return "", fmt.Errorf("%q has no valid step: give a number from 1 to %d after the slash", item, f.max)
+	}
+	if span == "*" || span == "?" {
+		return item, nil
+	}
+
+	firstText, lastText, isRange := strings.Cut(span, "-")
+	if !isRange {
+		lastText = firstText
+	}
+	first, hasFirst := f.value(firstText)
+	last, hasLast := f.value(lastText)
+	switch {
+	case !hasFirst || !hasLast:
+		return "", fmt.Errorf("%q is not one of its values or a range of them: give %s", span, f.values())
+	case first > last:
+		return "", fmt.Errorf("the range %q runs backwards: put the lower value first, or give two ranges with a comma", span)
+	case f.name == dayOfWeek && last == 7:
+		return daysToSunday(first, step), nil
+	default:
+		return item, nil
+	}
+}
+
+func (f cronField) value(text string) (_ int, isValid bool) {
+	if i := slices.Index(f.names, strings.ToLower(text)); i >= 0 {
+		return f.min + i, true
+	}
+	n, isNumber := wholeNumber(text)
+	return n, isNumber && f.min <= n && n <= f.max
+}
+
+// values says what the field takes.
+func (f cronField) values() string {
+	numbers := fmt.Sprintf("numbers from %d to %d", f.min, f.max)
+	if len(f.names) == 0 {
+		return numbers
+	}
+	return fmt.Sprintf("%s, or names from %s to %s", numbers, f.names[0], f.names[len(f.names)-1])
+}
+
+// wholeNumber takes only digits, and few enough that a sum of two results fits an int.
+func wholeNumber(text string) (_ int, isNumber bool) {
+	n, err := strconv.ParseUint(text, 10, 30)
+	return int(n), err == nil
+}
+
+// daysToSunday lists the days of a range that ends with 7, because the library knows Sunday only as 0.
+func daysToSunday(first, step int) string {
+	var days []string
+	for day := first; day <= 7; day += step {
+		days = append(days, strconv.Itoa(day%7))
+	}
+	return strings.Join(days, ",")
+}
+
+// calendar is the Schedule of five fields or a macro. In a zone with daylight saving time the library loses and doubles ticks. So it
+// only finds readings: what a clock on the wall shows, held as a Time in UTC. calendar finds the instants that they stand for.
+type calendar struct {
+	text         string
+	readings     *cron.SpecSchedule
+	followsClock bool // a skipped reading has no tick, and a repeated one has two
+}
+
+// newCalendar gives the library the standard form of text, which must have neither a zone nor @every.
+func newCalendar(text, standard string) (calendar, error) {
+	schedule, err := cron.ParseStandard(standard)
+	if err != nil {
+		return calendar{}, err
+	}
+	readings := schedule.(*cron.SpecSchedule)
+	readings.Location = time.UTC
+	hasAllHours := bits.TrailingZeros64(^readings.Hour) == 24
+	return calendar{text: text, readings: readings, followsClock: hasAllHours}, nil
+}
+
+// String returns the text that Parse got.
+func (c calendar) String() string { return c.text }
+
+// Next implements Schedule.
+func (c calendar) Next(t time.Time) time.Time {
+	zone := t.Location()
+	// If the clock is about to go back, readings that have passed come again.
+	setBack := max(0, utcOffset(t, zone)-utcOffset(t.Add(clockChangeReach), zone))
+	from := t.UTC().Add(utcOffset(t.Add(setBack), zone))
+	// A zone could skip every reading of a schedule.
+	limit := from.AddDate(100, 0, 0)
+
+	var repeat time.Time // the earliest tick after t whose reading has passed once
+	for reading := c.nextReading(from); !reading.IsZero() && reading.Before(limit); reading = c.nextReading(reading) {
+		first, last, isSkipped := instantsOf(reading, zone)
+		switch {
+		case isSkipped && c.followsClock:
+			continue
+		case first.After(t) && !repeat.IsZero() && repeat.Before(first):
+			return repeat
+		case first.After(t):
+			return first
+		case last.After(t) && c.followsClock && repeat.IsZero():
+			repeat = last
+		}
+	}
+	return repeat
+}
+
+func (c calendar) nextReading(after time.Time) time.Time {
+	if next := c.readings.Next(after); !next.IsZero() {
+		return next
+	}
+	// The library gives up after five years, but there are eight between the leap days around 2100.
+	return c.readings.Next(after.AddDate(4, 0, 0))
+}
+
+// clockChangeReach is more than any offset from UTC, and less than half the time between two changes of a zone's clocks.
+const clockChangeReach = 24 * time.Hour
+
+// instantsOf returns the first and the last time at which the clocks of a zone show a reading. If they skip it, both are the time of
+// their jump. time.Date does not serve, because it leaves open which instant it picks.
+func instantsOf(reading time.Time, zone *time.Location) (first, last time.Time, isSkipped bool) {
+	oldOffset := utcOffset(reading.Add(-clockChangeReach), zone)
+	newOffset := utcOffset(reading.Add(clockChangeReach), zone)
+	byOld := reading.Add(-oldOffset).In(zone)
+	byNew := reading.Add(-newOffset).In(zone)
+
+	switch isOld, isNew := utcOffset(byOld, zone) == oldOffset, utcOffset(byNew, zone) == newOffset; {
+	case isOld && isNew:
+		return byOld, byNew, false
+	case isOld:
+		return byOld, byOld, false
+	case isNew:
+		return byNew, byNew, false
+	default:
+		_, jump := byNew.ZoneBounds()
+		return jump, jump, true
+	}
+}
+
+func utcOffset(t time.Time, zone *time.Location) time.Duration {
+	_, seconds := t.In(zone).Zone()
+	return time.Duration(seconds) * time.Second
+}
