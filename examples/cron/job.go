@@ -9,8 +9,6 @@ import (
 	"time"
 	_ "time/tzdata" // for images without a database of zones
 
-	"github.com/robfig/cron/v3"
-
 	"github.com/ndyakov/go-redlock/cronjob"
 )
 
@@ -38,14 +36,11 @@ func jobOf(task *Task) (cronjob.Job, error) {
 	}, err
 }
 
-// parser reads the schedules of a CronJob, and also those that begin with a sixth field for seconds.
-var parser = cron.NewParser(cron.SecondOptional | cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor)
-
-func parse(spec TaskSpec) (cron.Schedule, *time.Location, error) {
-	if strings.Contains(spec.Schedule, "TZ=") { // as in a CronJob; the parser panics on some of these
+func parse(spec TaskSpec) (cronjob.Schedule, *time.Location, error) {
+	if strings.Contains(spec.Schedule, "TZ=") { // Parse would name Job.TimeZone, which the author of a Task does not see
 		return nil, nil, errors.New("spec.schedule: give the zone in spec.timeZone")
 	}
-	schedule, err := parser.Parse(spec.Schedule)
+	schedule, err := cronjob.Parse(spec.Schedule)
 	if err != nil {
 		return nil, nil, fmt.Errorf("spec.schedule: %w", err)
 	}

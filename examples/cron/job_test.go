@@ -30,6 +30,10 @@ func TestBadSpecNamesItsFieldAndHasNoTicks(t *testing.T) {
 		{Schedule: ""}:                                  "spec.schedule",
 		{Schedule: "61 * * * *"}:                        "spec.schedule",
 		{Schedule: "* * * *"}:                           "spec.schedule",
+		{Schedule: "0 9, 17 * * *"}:                     "spec.schedule",
+		{Schedule: "0 12 * * ? *"}:                      "spec.schedule",
+		{Schedule: "@every -5m"}:                        "spec.schedule",
+		{Schedule: "0 3 31 4,6 *"}:                      "spec.schedule",
 		{Schedule: "TZ=UTC"}:                            "spec.schedule",
 		{Schedule: "CRON_TZ=UTC 0 3 * * *"}:             "spec.schedule",
 		{Schedule: "@daily", TimeZone: "Europe/Berlim"}: "spec.timeZone",
@@ -46,10 +50,10 @@ func TestBadSpecNamesItsFieldAndHasNoTicks(t *testing.T) {
 }
 
 // docs/cron.md says so. Berlin changed its clocks on 26 March and 29 October 2000.
-func TestHourThatIsSkippedHasNoTickAndOneThatRepeatsHasTwo(t *testing.T) {
+func TestDailyTaskRunsOnceOnBothNightsOfDaylightSavingTime(t *testing.T) {
 	for from, want := range map[time.Time]string{
-		time.Date(2000, time.March, 25, 0, 0, 0, 0, time.UTC):   "Mar 25 CET, Mar 27 CEST",
-		time.Date(2000, time.October, 28, 0, 0, 0, 0, time.UTC): "Oct 28 CEST, Oct 29 CEST, Oct 29 CET, Oct 30 CET",
+		time.Date(2000, time.March, 25, 0, 0, 0, 0, time.UTC):   "Mar 25 CET, Mar 26 CEST, Mar 27 CEST",
+		time.Date(2000, time.October, 28, 0, 0, 0, 0, time.UTC): "Oct 28 CEST, Oct 29 CEST, Oct 30 CET",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(time.Until(from)) // virtual time begins on 1 January 2000
