@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/alicebob/miniredis/v2"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 )
@@ -249,49 +250,62 @@ func TestRequestToAnUnknownJobIsRefused(t *testing.T) {
 	})
 }
 
-func TestForgottenJobLeavesOnlyWhatKeepsItsTokensGrowing(t *testing.T) {
+func TestSuspensionWithinOneRunSkipsItsTicks(t *testing.T) {
+	for name, suspend := range suspenders {
+		t.Run(name, func(t *testing.T) {
+			inBothModes(t, func(t *testing.T, w *world) {
+				job := w.job(hourly, 150*time.Minute)
+				r := w.start(0, job)
+				w.sleepUntil(70 * time.Minute)
+				suspend(w, &job, true, r)
+				w.sleepUntil(190 * time.Minute)
+				suspend(w, &job, false, r)
+				w.sleepUntil(241 * time.Minute)
+				if w.wantRuns(time.Hour, 1, 4); w.hasLogged("missed") {
+					t.Errorf("a tick counts as missed: %s", &w.log)
+				}
+			})
+		})
+	}
+}
+
+func TestTriggerWaitsForTheFirstRunOfAJob(t *testing.T) {
 	inBothModes(t, func(t *testing.T, w *world) {
-		job := w.job(hourly, 10*time.Minute)
-		a, b := w.start(0, job), w.start(time.Second, job)
+		w.start(0, w.job(hourly, 0)).stop()
 		w.sleepUntil(65 * time.Minute)
-		w.must(a.scheduler.Suspend)
-		for _, r := range []*replica{a, b} {
-			if err := r.scheduler.Forget(t.Context(), "job"); !errors.Is(err, ErrRunning) {
-				t.Errorf("during a run the error is %v", err)
-			}
-		}
-		w.sleepUntil(75 * time.Minute)
-		if s := a.status(t); s.Runs[0].Result != Succeeded {
-			t.Errorf("the run has not ended normally: %+v", s)
-		}
-		w.must(a.scheduler.Forget)
-		w.must(b.scheduler.Forget)
+		w.must(w.start(0).scheduler.Trigger)
+		w.sleepUntil(70 * time.Minute)
+		w.start(0, w.job(hourly, 0))
 		time.Sleep(time.Second)
-		for _, server := range w.servers {
-			if keys := server.Keys(); !slices.Equal(keys, []string{"{/job}:fence", "{/job}:last-run", "{/job}:term"}) {
-				t.Errorf("these keys are left: %v", keys)
-			}
-		}
-		a.stop()
-		b.stop()
-		w.sleepUntil(150 * time.Minute)
-		r := w.start(0, job)
-		w.sleepUntil(180*time.Minute + time.Second)
-		if w.wantRuns(time.Hour, 1, 3); len(r.status(t).Runs) != 1 || w.hasLogged("error") {
-			t.Errorf("the job has a past: %+v\n%s", r.status(t), &w.log)
-		}
+		w.wantRuns(time.Minute, 60, 65)
 	})
 }
 
-func TestLastReplicaToForgetAJobRemovesWhatItHasStoredAgain(t *testing.T) {
-	inBothModes(t, func(t *testing.T, w *world) {
-		a, b := w.start(0, w.job(hourly, 0)), w.start(0, w.job(hourly, 0))
-		w.sleepUntil(65 * time.Minute)
-		w.must(a.scheduler.Forget)
-		w.must(b.scheduler.Forget)
-		time.Sleep(time.Second)
-		if w.wantRuns(time.Hour, 1); len(w.servers[0].Keys()) != 3 {
-			t.Errorf("these keys are left: %v", w.servers[0].Keys())
-		}
-	})
+func TestSuspensionOutlivesALossOfDataAndTheReplicaThatRemembersIt(t *testing.T) {
+	for name, loseAndReplace := range map[string]func(*world, *replica){
+		"a restart, and a crash": func(w *world, r *replica) {
+			w.restartRedis((*miniredis.Miniredis).FlushAll, r)
+			time.Sleep(15 * time.Second)
+			r.crash()
+		},
+		"a flush, and a stop": func(w *world, r *replica) {
+			w.restartRedis((*miniredis.Miniredis).FlushAll)
+			r.stop()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBothModes(t, func(t *testing.T, w *world) {
+				w.config.Volatile = true
+				r := w.start(0, w.job(hourly, 0))
+				w.sleepUntil(10 * time.Minute)
+				w.must(r.scheduler.Suspend)
+				loseAndReplace(w, r)
+				r = w.start(0, w.job(hourly, 0))
+				w.sleepUntil(130 * time.Minute)
+				if w.wantRuns(time.Hour); !r.status(t).Suspended {
+					t.Errorf("the status is %+v", r.status(t))
+				}
+			})
+		})
+	}
 }

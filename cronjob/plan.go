@@ -98,9 +98,9 @@ func decide(f facts, now time.Time) plan {
 		p.mustStore = l.isChanged
 	}
 	p.record, p.missed = l.LastRun, l.missed
-	p.publish(f, shown, l.requests)
+	p.publish(f, shown, l.requests, now)
 
-	p.status = runs.NewSummary(f.stored().WithPreview(shown), l.requests, f.held, now)
+	p.status = runs.NewSummary(f.stored().At(now).WithPreview(shown), l.requests, f.held, now)
 	if p.isHeldUpBy(f.obstacle) {
 		p.status.SetProblem(f.obstacle)
 	}
@@ -153,13 +153,13 @@ func (p *plan) chooseRun(f facts, l *ledger, job *version) {
 }
 
 // publish decides what Redis must be told without the lease: requests that it has lost, and a schedule that cannot be stored yet.
-func (p *plan) publish(f facts, shown runs.LastRun, requests runs.Control) {
+func (p *plan) publish(f facts, shown runs.LastRun, requests runs.Control, now time.Time) {
 	stored := f.stored()
 	kept := stored.Requests()
 	p.requests, p.requests.Preview = requests, nil
 	isStoredInRun := f.isRunning && p.mustStore
 	if f.obstacle.Reason == runs.ReasonLockDelay || f.record.Outcome == runs.Running && !isStoredInRun {
-		p.requests.Preview = stored.PreviewOf(shown)
+		p.requests.Preview = stored.PreviewOf(shown, now)
 	}
 	hasLostSuspension := requests.Suspension.IsOn != kept.Suspension.IsOn && requests.Suspension.ChangedAt.After(kept.Suspension.ChangedAt)
 	hasLostTrigger := shown.Awaits(requests) && requests.TriggeredAt.After(kept.TriggeredAt)

@@ -2,8 +2,11 @@ package cronjob
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/go-logr/logr"
 
 	"github.com/ndyakov/go-redlock/internal/runs"
 )
@@ -157,6 +160,110 @@ func TestRunOfAnotherSchedulerStandsForATickOrForNone(t *testing.T) {
 				w.sleepUntil(210 * time.Minute)
 				if w.wantRuns(time.Hour, want...); w.hasLogged("error") {
 					t.Error("an error is logged")
+				}
+			})
+		})
+	}
+}
+
+func TestTicksRunAgainWhenANewScheduleIsRolledBack(t *testing.T) {
+	// The canary is there from 0:30 until then. The last of these times is just before a tick.
+	for _, gone := range []time.Duration{31 * time.Minute, 150 * time.Minute, 3*time.Hour - time.Second} {
+		t.Run(fmt.Sprint(gone), func(t *testing.T) {
+			inBothModes(t, func(t *testing.T, w *world) {
+				r := w.start(0, w.job(hourly, 0))
+				w.start(time.Second, w.job(hourly, 0))
+				w.sleepUntil(30 * time.Minute)
+				canary := w.start(0, w.dailyJob(23, time.UTC))
+				w.sleepUntil(gone)
+				canary.crash()
+				w.sleepUntil(12*time.Hour + time.Minute)
+				w.wantRuns(time.Hour, []time.Duration{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12}[gone/time.Hour:]...)
+				if !w.hasLogged("No replica has the newer schedule any more") || w.hasLogged("missed") || r.status(t).Problem != "" {
+					t.Errorf("the status is %+v\n%s", r.status(t), &w.log)
+				}
+			})
+		})
+	}
+}
+
+func TestSuspensionByAReplicaThatIsRolledBackEnds(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(Every(time.Hour), 0)
+		w.start(0, job)
+		w.sleepUntil(30 * time.Minute)
+		job.Suspend = true
+		canary := w.start(0, job)
+		w.sleepUntil(90 * time.Minute)
+		canary.stop()
+		w.sleepUntil(181 * time.Minute)
+		w.wantRuns(time.Hour, 2, 3)
+	})
+}
+
+func TestClockThatWasAheadIsReportedWithItsRemedy(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		r := w.start(0, w.job(hourly, 0))
+		w.sleepUntil(70 * time.Minute)
+		r.ahead.Store(int64(24 * time.Hour))
+		time.Sleep(5 * time.Minute)
+		r.ahead.Store(0)
+		time.Sleep(2 * time.Minute)
+		w.wantProblem(r, runs.ReasonClock, "redlock forget")
+		if !w.hasLogged("redlock forget") || r.metric("blocked") != 1 {
+			t.Error("the log lacks the remedy, or the job is not shown as blocked")
+		}
+
+		command := runs.Settings{Manager: w.start(0).scheduler.cfg.Manager, Identity: "command", Expiry: time.Minute}
+		if err := command.NewJob("job", logr.Discard()).Forget(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		w.sleepUntil(121 * time.Minute)
+		if w.wantRuns(time.Hour, 1, 25, 2); r.status(t).Problem != "" || r.metric("problem") != 0 {
+			t.Errorf("the status is %+v", r.status(t))
+		}
+	})
+}
+
+// sameDay has a common bug: after 23:00 it returns the midnight that has passed.
+type sameDay struct{}
+
+func (sameDay) Next(t time.Time) time.Time {
+	return time.Date(t.Year(), t.Month(), t.Day(), (t.Hour()+1)%24, 0, 0, 0, t.Location())
+}
+
+func TestScheduleThatReturnsThePastIsNamed(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(sameDay{}, 0)
+		job.TimeZone = time.UTC
+		r := w.start(0, job)
+		w.sleepUntil(24*time.Hour + 30*time.Minute)
+		w.wantProblem(r, runs.ReasonSchedule, "the Schedule, a cronjob.sameDay, gives 2000-01-01T00:00:00Z as the tick after 2000-01-01T23:00:00Z")
+		if got, want := w.start(0).status(t).Problem, r.status(t).Problem; got != want || len(w.ticks) != 23 {
+			t.Errorf("after %d ticks, a process without the job reads the problem %q", len(w.ticks), got)
+		}
+
+		w.ticks, job.Schedule = nil, hourly
+		setOn(t, job, r)
+		w.sleepUntil(25*time.Hour + time.Minute)
+		if w.wantRuns(time.Hour, 25); r.status(t).Problem != "" {
+			t.Errorf("the status is %+v", r.status(t))
+		}
+	})
+}
+
+func TestDailyTickIsMissedAfterANightWithoutReplicasUnlessItsDeadlineIsLong(t *testing.T) {
+	for deadline, want := range map[time.Duration][]time.Duration{0: nil, 24 * time.Hour: {3}} {
+		t.Run(fmt.Sprint(deadline), func(t *testing.T) {
+			inBothModes(t, func(t *testing.T, w *world) {
+				job := w.dailyJob(3, time.UTC)
+				job.StartingDeadline = deadline
+				w.start(0, job).stop()
+				w.sleepUntil(8 * time.Hour)
+				r := w.start(0, job)
+				time.Sleep(time.Second)
+				if w.wantRuns(time.Hour, want...); strings.HasPrefix(r.status(t).Problem, "missed the tick") != (want == nil) {
+					t.Errorf("the status is %+v", r.status(t))
 				}
 			})
 		})

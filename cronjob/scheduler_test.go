@@ -3,9 +3,13 @@ package cronjob
 import (
 	"context"
 	"fmt"
+	"runtime/pprof"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/alicebob/miniredis/v2"
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/internal/runs"
@@ -31,6 +35,23 @@ func TestTickRunsOnceWhateverTheClocksAndSendsNothingInBetween(t *testing.T) {
 		}
 		if got := r.metric("last_success_timestamp_seconds"); got != float64(w.midnight.Unix()+36000) {
 			t.Errorf("the last success is at %v", got)
+		}
+	})
+}
+
+func TestIdleJobHasNoGoroutine(t *testing.T) { // not parallel, because it looks at those of the process
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := bubble.Redis(t)
+		w := &world{t: t, servers: []*miniredis.Miniredis{server}}
+		r, job := w.start(0), w.job(hourly, 0)
+		for i := range 200 {
+			job.Name = fmt.Sprint("job-", i)
+			setOn(t, job, r)
+		}
+		time.Sleep(time.Minute + time.Second)
+		var stacks strings.Builder
+		if err := pprof.Lookup("goroutine").WriteTo(&stacks, 1); err != nil || strings.Contains(stacks.String(), "cronjob.(*worker)") {
+			t.Errorf("a worker has a goroutine (%v):\n%s", err, &stacks)
 		}
 	})
 }
@@ -125,6 +146,9 @@ func TestRunThatTimesOutFailsAndIsNotRepeatedAfterALossOfData(t *testing.T) {
 		w.sleepUntil(150 * time.Minute)
 		if w.wantRuns(time.Hour, 1, 2); r.metric("failed_total") != 2 {
 			t.Errorf("%v failures are counted", r.metric("failed_total"))
+		}
+		if problem := r.status(t).Problem; problem != "failed: the run has reached its Timeout of 1s" {
+			t.Errorf("the problem is %q", problem)
 		}
 	})
 }

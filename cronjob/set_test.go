@@ -229,3 +229,74 @@ func TestSpreadGivesEachJobAStableOffset(t *testing.T) {
 		}
 	})
 }
+
+func TestTickOfAnEditRunsLateThoughTheJobIsSetAgainAfterIt(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		r := w.start(0, w.job(hourly, 45*time.Minute))
+		for _, at := range []time.Duration{65, 95} {
+			w.sleepUntil(at * time.Minute)
+			setOn(t, w.job(aligned(90*time.Minute), 0), r)
+		}
+		w.sleepUntil(170 * time.Minute)
+		if w.wantRuns(time.Minute, 60, 90); w.hasLogged("error") {
+			t.Errorf("an error is logged: %s", &w.log)
+		}
+	})
+}
+
+func TestEditDuringARunShowsAtOnce(t *testing.T) {
+	for _, onRunner := range []bool{true, false} {
+		t.Run(fmt.Sprint("onRunner=", onRunner), func(t *testing.T) {
+			inBothModes(t, func(t *testing.T, w *world) {
+				job := w.job(hourly, 100*time.Minute)
+				edited, other, operator := w.start(0, job), w.start(-time.Second, job), w.start(0)
+				if !onRunner {
+					edited = other
+				}
+				w.sleepUntil(65 * time.Minute)
+				job.Schedule = aligned(3 * time.Hour)
+				setOn(t, job, edited)
+				for _, at := range []time.Duration{65*time.Minute + time.Second, 130 * time.Minute} {
+					w.sleepUntil(at)
+					for _, r := range []*replica{edited, operator} {
+						if s := r.status(t); !s.Running || !s.NextTick.Equal(w.midnight.Add(3*time.Hour)) || s.Problem != "" {
+							t.Errorf("at %v the status is %+v", at, s)
+						}
+					}
+				}
+				job.Suspend = true
+				setOn(t, job, edited)
+				if time.Sleep(time.Second); !operator.status(t).Suspended {
+					t.Errorf("the status is %+v", operator.status(t))
+				}
+			})
+		})
+	}
+}
+
+func TestEditDuringARunOutlivesACrash(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		r := w.start(0, w.job(hourly, time.Hour))
+		w.sleepUntil(65 * time.Minute)
+		job := w.job(aligned(90*time.Minute), 0)
+		setOn(t, job, r)
+		w.sleepUntil(95 * time.Minute)
+		r.crash()
+		w.start(0, job)
+		w.sleepUntil(100 * time.Minute)
+		w.wantRuns(time.Minute, 60, 60, 90)
+	})
+}
+
+func TestTriggerRightAfterSetGivesOneRunThoughSinceIsRoundedUp(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		r, job := w.start(0), w.job(hourly, 0)
+		job.Since = time.Now().Add(999 * time.Millisecond)
+		setOn(t, job, r)
+		w.must(r.scheduler.Trigger)
+		w.sleepUntil(61 * time.Minute)
+		if w.wantRuns(time.Hour, 0, 1); len(r.status(t).Runs) != 2 {
+			t.Errorf("the status is %+v", r.status(t))
+		}
+	})
+}

@@ -42,6 +42,10 @@ type world struct {
 	servers  []*miniredis.Miniredis
 	midnight time.Time
 
+	// For the replicas that start from now on.
+	config     redlock.Config
+	fenceFloor func(context.Context, string) (uint64, error)
+
 	mu    sync.Mutex
 	ticks []time.Duration // of the runs, since midnight
 	fence uint64
@@ -101,6 +105,7 @@ type replica struct {
 	links     []*bubble.Link
 	registry  *prometheus.Registry
 	changes   atomic.Int32 // calls of OnChange
+	ahead     atomic.Int64 // its clock, as a time.Duration
 	stop      func()
 }
 
@@ -111,9 +116,9 @@ func (w *world) start(ahead time.Duration, jobs ...Job) *replica {
 		link := bubble.NewLink(server)
 		r.links, nodes = append(r.links, link), append(nodes, link.Client(w.t, func(o *redis.Options) { o.DialerRetries = 1 }))
 	}
-	m, _ := redlock.New(nodes...)
+	m, _ := redlock.NewWithConfig(w.config, nodes...)
 	onChange := func(context.Context, string) { r.changes.Add(1) }
-	s, err := New(Config{Manager: m, Registerer: r.registry, OnChange: onChange, Logger: funcr.New(func(_, line string) {
+	s, err := New(Config{Manager: m, Registerer: r.registry, OnChange: onChange, FenceFloor: w.fenceFloor, Logger: funcr.New(func(_, line string) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.log.WriteString(line + "\n")
@@ -122,7 +127,8 @@ func (w *world) start(ahead time.Duration, jobs ...Job) *replica {
 		w.t.Fatal(err)
 	}
 	r.scheduler = s
-	s.now = func() time.Time { return time.Now().Add(ahead) }
+	r.ahead.Store(int64(ahead))
+	s.now = func() time.Time { return time.Now().Add(time.Duration(r.ahead.Load())) }
 	ctx, cancel := context.WithCancel(w.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -140,6 +146,20 @@ func (w *world) start(ahead time.Duration, jobs ...Job) *replica {
 func (r *replica) each(do func(*bubble.Link)) {
 	for _, link := range r.links {
 		do(link)
+	}
+}
+
+// restartRedis lets the replicas lose their connections for a moment, and Redis lose what lose deletes.
+func (w *world) restartRedis(lose func(*miniredis.Miniredis), replicas ...*replica) {
+	for _, r := range replicas {
+		r.each((*bubble.Link).Cut)
+	}
+	for _, s := range w.servers {
+		lose(s)
+	}
+	time.Sleep(time.Second)
+	for _, r := range replicas {
+		r.each((*bubble.Link).Mend)
 	}
 }
 
@@ -174,6 +194,33 @@ func (w *world) must(request func(context.Context, string) error) {
 		w.t.Fatal(err)
 	}
 	time.Sleep(100 * time.Millisecond)
+}
+
+// wantProblem checks that the status, the metrics and the log all have this problem.
+func (w *world) wantProblem(r *replica, reason runs.Reason, text string) {
+	w.t.Helper()
+	if problem := r.status(w.t).Problem; !strings.Contains(problem, text) {
+		w.t.Errorf("the problem is %q, want %q", problem, text)
+	}
+	if got := r.reason(); got != reason || r.metric("problem") != 1 {
+		w.t.Errorf("the metric has the reason %q, want %q", got, reason)
+	}
+	if !w.hasLogged(fmt.Sprintf(`"reason"=%q`, reason)) {
+		w.t.Errorf("the log lacks the reason %q:\n%s", reason, &w.log)
+	}
+}
+
+// reason returns the label of the metric of a problem.
+func (r *replica) reason() runs.Reason {
+	families, _ := r.registry.Gather()
+	for _, f := range families {
+		for _, label := range f.Metric[0].Label {
+			if label.GetName() == "reason" {
+				return runs.Reason(label.GetValue())
+			}
+		}
+	}
+	return ""
 }
 
 func (r *replica) metric(name string) float64 {

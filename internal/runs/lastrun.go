@@ -102,7 +102,8 @@ func (r LastRun) IsScheduled() bool { return !r.ScheduledAt.IsZero() || !r.Creat
 // Begin returns r with a new run.
 func (r LastRun) Begin(tick time.Time, identity string, epoch uint64, now time.Time) LastRun {
 	if r.IsScheduled() {
-		r.TriggeredAt, r.FirstFence = r.triggersThrough(), r.firstFence(epoch)
+		r.TriggeredAt = cmp.Or(r.triggersThrough(), time.Unix(0, 0).UTC()) // never zero, so that a trigger can wait for the first run
+		r.FirstFence = r.firstFence(epoch)
 	}
 	former := r.Run
 	r.Run = Run{Tick: tick, Identity: identity, Fence: epoch, Attempt: 1, Start: now, Outcome: Running}

@@ -21,7 +21,7 @@ func ReadState(ctx context.Context, m *redlock.Manager, keys candidate.Keys) (s 
 	if s.Record, err = Read(ctx, m, keys.LastRun); err == nil {
 		s.Control, err = readControl(ctx, m, keys)
 	}
-	return s, err
+	return s.At(time.Now()), err
 }
 
 func readControl(ctx context.Context, m *redlock.Manager, keys candidate.Keys) (c Control, err error) {
@@ -40,7 +40,8 @@ func (s State) Requests() Control {
 // Preview is a schedule that a replica cannot store in the record yet, because a lock delay or a run keeps it from the lease. It only
 // tells people what to expect. No replica acts on it.
 type Preview struct {
-	Over        string        `json:"over"` // the revision of the record; the Preview is void for any other
+	Over        string        `json:"over"`  // the revision of the record; the Preview is void for any other
+	Until       time.Time     `json:"until"` // its replica renews it, unless that is gone
 	Next        time.Time     `json:"next,omitzero"`
 	Offset      time.Duration `json:"offset,omitempty"`
 	ScheduledAt time.Time     `json:"scheduledAt"`
@@ -52,6 +53,14 @@ type Preview struct {
 // revision changes whenever a job is stored or forgotten, and when a tick is accounted for or a run ends.
 func (r LastRun) revision() string {
 	return fmt.Sprintf("%d.%d.%d", r.Through.UnixMilli(), r.End.UnixMilli(), r.Forgotten.At.UnixMilli())
+}
+
+// At returns s without a Preview that has expired by a time.
+func (s State) At(t time.Time) State {
+	if p := s.Control.Preview; p != nil && !p.Until.After(t) {
+		s.Control.Preview = nil
+	}
+	return s
 }
 
 // Shown returns the record as people should see it: with the Preview.
@@ -70,14 +79,15 @@ func (s State) WithPreview(r LastRun) LastRun {
 	return r
 }
 
-// PreviewOf returns a Preview of the schedule in r, or nil if people see that schedule already, or a newer one.
-func (s State) PreviewOf(r LastRun) *Preview {
-	shown := s.Shown()
+// PreviewOf returns a Preview of the schedule in r, or nil if people see that schedule already, or a newer one, and will for a while.
+func (s State) PreviewOf(r LastRun, now time.Time) *Preview {
+	shown := s.At(now.Add(Tolerance)).Shown()
 	isSame := r.Next.Equal(shown.Next) && r.Offset == shown.Offset && r.Suspend == shown.Suspend && r.Since.Equal(shown.Since)
 	if isSame && shown.IsScheduled() || !r.ScheduledAt.After(shown.ScheduledAt) {
 		return nil
 	}
 	return &Preview{
-		Over: s.Record.revision(), Next: r.Next, Offset: r.Offset, ScheduledAt: r.ScheduledAt, Since: r.Since, Suspend: r.Suspend, Fault: r.Fault,
+		Over: s.Record.revision(), Until: now.Add(2 * Tolerance),
+		Next: r.Next, Offset: r.Offset, ScheduledAt: r.ScheduledAt, Since: r.Since, Suspend: r.Suspend, Fault: r.Fault,
 	}
 }

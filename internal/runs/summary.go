@@ -45,7 +45,7 @@ func Observe(ctx context.Context, m *redlock.Manager, keys candidate.Keys, held 
 	if candidate.IsForbidden(err) {
 		err = nil
 	}
-	return s, held, err
+	return s.At(time.Now()), held, err
 }
 
 func readWithHolder(ctx context.Context, m *redlock.Manager, keys candidate.Keys) (r LastRun, held uint64, err error) {

@@ -1,0 +1,123 @@
+package cronjob
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/ndyakov/go-redlock/internal/runs"
+)
+
+func TestForgottenJobLeavesOnlyWhatKeepsItsTokensGrowing(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(hourly, 10*time.Minute)
+		a, b := w.start(0, job), w.start(time.Second, job)
+		w.sleepUntil(65 * time.Minute)
+		w.must(a.scheduler.Suspend)
+		for _, r := range []*replica{a, b} {
+			if err := r.scheduler.Forget(t.Context(), "job"); !errors.Is(err, ErrRunning) {
+				t.Errorf("during a run the error is %v", err)
+			}
+		}
+		w.sleepUntil(75 * time.Minute)
+		if s := a.status(t); s.Runs[0].Result != Succeeded {
+			t.Errorf("the run has not ended normally: %+v", s)
+		}
+		w.must(a.scheduler.Forget)
+		w.must(b.scheduler.Forget)
+		time.Sleep(time.Second)
+		for _, server := range w.servers {
+			if keys := server.Keys(); !slices.Equal(keys, []string{"{/job}:fence", "{/job}:last-run", "{/job}:term"}) {
+				t.Errorf("these keys are left: %v", keys)
+			}
+		}
+		a.stop()
+		b.stop()
+		w.sleepUntil(150 * time.Minute)
+		r := w.start(0, job)
+		w.sleepUntil(180*time.Minute + time.Second)
+		if w.wantRuns(time.Hour, 1, 3); len(r.status(t).Runs) != 1 || w.hasLogged("error") {
+			t.Errorf("the job has a past: %+v\n%s", r.status(t), &w.log)
+		}
+	})
+}
+
+func TestLastReplicaToForgetAJobRemovesWhatItHasStoredAgain(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		a, b := w.start(0, w.job(hourly, 0)), w.start(0, w.job(hourly, 0))
+		w.sleepUntil(65 * time.Minute)
+		w.must(a.scheduler.Forget)
+		w.must(b.scheduler.Forget)
+		time.Sleep(time.Second)
+		if w.wantRuns(time.Hour, 1); len(w.servers[0].Keys()) != 3 {
+			t.Errorf("these keys are left: %v", w.servers[0].Keys())
+		}
+	})
+}
+
+func TestReplicaThatLagsDoesNotGoOnWithAForgottenJob(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(hourly, 0)
+		job.Since = w.midnight
+		a, lagging := w.start(0, job), w.start(time.Second, job)
+		w.sleepUntil(65 * time.Minute)
+		w.must(a.scheduler.Forget)
+		setOn(t, job, lagging) // its reconciler is woken, and still finds the resource
+		w.sleepUntil(330 * time.Minute)
+		w.wantProblem(lagging, runs.ReasonForgotten, "another replica has forgotten the job")
+		if w.wantRuns(time.Hour, 1); !a.lastRun(t).IsEmpty() || w.hasLogged("error") {
+			t.Errorf("the record is %+v\n%s", a.lastRun(t), &w.log)
+		}
+
+		job.Since = time.Now()
+		setOn(t, job, lagging)
+		w.sleepUntil(361 * time.Minute)
+		w.wantRuns(time.Hour, 1, 6)
+	})
+}
+
+func TestJobThatIsForgottenAndSetAgainIsNewOnAllReplicas(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(aligned(10*time.Minute), 0)
+		job.Since = w.midnight
+		a, b := w.start(0, job), w.start(0, job)
+		w.sleepUntil(15 * time.Minute)
+		w.must(a.scheduler.Forget)
+		setOn(t, job, a)
+		time.Sleep(time.Second)
+		a.stop()
+		w.sleepUntil(25 * time.Minute)
+		if w.wantRuns(time.Minute, 10, 20); len(b.status(t).Runs) != 1 || w.hasLogged("error") {
+			t.Errorf("the status is %+v\n%s", b.status(t), &w.log)
+		}
+	})
+}
+
+func TestNodeThatHasMissedForgetDoesNotBringTheJobBack(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		r := w.start(0, w.job(hourly, 0))
+		w.sleepUntil(65 * time.Minute)
+		w.must(r.scheduler.Suspend)
+		if len(r.links) > 1 {
+			r.links[0].Cut()
+		}
+		w.must(r.scheduler.Forget)
+		r.stop()
+		w.sleepUntil(70 * time.Minute)
+
+		r = w.start(0)
+		if len(r.links) > 1 {
+			r.links[2].Cut() // so that each majority has the node that was away
+		}
+		setOn(t, w.job(hourly, 0), r)
+		time.Sleep(time.Minute)
+		if s := r.status(t); s.Suspended || len(s.Runs) != 0 || !s.LastSuccess.IsZero() {
+			t.Errorf("the job has a past: %+v", s)
+		}
+		w.sleepUntil(121 * time.Minute)
+		if w.wantRuns(time.Hour, 1, 2); len(r.status(t).Runs) != 1 {
+			t.Errorf("the runs are %+v", r.status(t).Runs)
+		}
+	})
+}
