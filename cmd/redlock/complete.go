@@ -2,12 +2,15 @@ package main
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
+	"github.com/ndyakov/go-redlock/redlock"
 )
 
 // completeName returns all names of the namespace, to complete NAME in the shell.
@@ -20,7 +23,7 @@ func (g *globals) completeJob(cmd *cobra.Command, args []string, _ string) ([]st
 	return g.complete(cmd, args, scan.Job)
 }
 
-func (g *globals) complete(cmd *cobra.Command, args []string, wanted scan.Kind) (names []string, _ cobra.ShellCompDirective) {
+func (g *globals) complete(cmd *cobra.Command, args []string, wanted scan.Kind) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 || g.prepare(cmd, nil) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
@@ -32,16 +35,31 @@ func (g *globals) complete(cmd *cobra.Command, args []string, wanted scan.Kind) 
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	defer c.Close()
-	add := func(found scan.Name, kind scan.Kind) {
-		if kind&wanted != 0 {
-			names = append(names, found.Name)
-		}
-	}
+	found := make(map[scan.Name]scan.Kind)
+	add := func(n scan.Name, kind scan.Kind) { found[n] |= kind }
 	for _, n := range c.Nodes {
 		_ = scan.Find(ctx, n.Client, g.namespace, add) // some are better than none
 	}
+	return namesOf(ctx, c.Manager, found, wanted), cobra.ShellCompDirectiveNoFileComp
+}
+
+// namesOf returns the sorted names that are of a wanted kind.
+func namesOf(ctx context.Context, m *redlock.Manager, found map[scan.Name]scan.Kind, wanted scan.Kind) []string {
+	all := slices.Collect(maps.Keys(found))
+	names := make([]string, len(all))
+	var group sync.WaitGroup
+	for first := range min(maxReads, len(all)) {
+		group.Go(func() {
+			for i := first; i < len(all); i += maxReads {
+				if n := all[i]; confirm(ctx, m, n, found[n])&wanted != 0 {
+					names[i] = n.Name
+				}
+			}
+		})
+	}
+	group.Wait()
 	slices.Sort(names)
-	return slices.Compact(names), cobra.ShellCompDirectiveNoFileComp
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }
 
 // completeFlag sets the values with which the shell completes a flag.

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -33,7 +34,8 @@ type electionStatus struct {
 
 	candidate.Rank // of the leader
 
-	isJob bool // and no election: see job.Is
+	isJob       bool // and no election: see job.Is
+	isForgotten bool // see job.IsForgotten
 }
 
 // leaseOnNode is the state of the lease on one node.
@@ -138,10 +140,26 @@ func (r *reader) read(ctx context.Context, namespace, name string) (electionStat
 	if err == nil {
 		s.LastRun, err = runs.Summarize(ctx, r.Manager, keys, h.Epoch)
 	}
+	if err == nil && !h.Held() && s.LastRun == nil && s.Epoch > 0 {
+		if s.isForgotten, err = job.IsForgotten(ctx, r.Manager, keys); s.isForgotten {
+			s.Epoch = 0
+		}
+	}
 	s.isJob = job.Is(s.LastRun, h)
 	s.RenewalsMissed = renewalsMissed(h.LeaseDuration(), h.TTL, s.renewalPeriod(h))
 	s.Nodes = r.readNodes(ctx, keys, s)
 	return s, err
+}
+
+// isUnknown reports whether the name has no lease on any node, no epoch, no job and no members.
+func (s electionStatus) isUnknown() bool {
+	isOnMinority := slices.ContainsFunc(s.Nodes, func(n leaseOnNode) bool { return n.State == leaseOther })
+	return s.Identity == "" && !isOnMinority && s.Epoch == 0 && s.LastRun == nil && s.Group == nil
+}
+
+// noteUnknown returns the line for a name that Redis does not know.
+func noteUnknown(namespace, name string) string {
+	return line(fmt.Sprintf("No election or job %q is known in the namespace %q: redlock status -A lists all.", name, namespace))
 }
 
 // fill sets the fields that the leader has stored with its lease.

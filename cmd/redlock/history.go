@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
@@ -35,13 +37,14 @@ func newHistoryCommand(g *globals) *cobra.Command {
 
 RANK is as in redlock status. Redis keeps it for the current term only.
 
-A job has one row for each run. A run in Go has succeeded, failed or was interrupted. A job that
-keeps no history, such as one of robfig/cron or gocron, has only its last run.`,
+A job has one row for each run. A run in Go has succeeded, failed, was interrupted, or was
+cancelled by redlock stop. A job that keeps no history, such as one of robfig/cron or gocron, has
+only its last run.`,
 		Example:           `  redlock history billing -n prod`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completeName,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			keys, err := candidate.NewKeys(g.namespace, args[0])
+			_, err := candidate.NewKeys(g.namespace, args[0])
 			if err = cmp.Or(err, o.validate()); err != nil {
 				return usageError(err)
 			}
@@ -50,15 +53,15 @@ keeps no history, such as one of robfig/cron or gocron, has only its last run.`,
 				return err
 			}
 			defer c.Close()
-			return showHistory(cmd, o, c.Manager, keys)
+			return showHistory(cmd, o, c.Manager, scan.Name{Namespace: g.namespace, Name: args[0]})
 		},
 	}
 	o.addTo(cmd)
 	return cmd
 }
 
-func showHistory(cmd *cobra.Command, o output, m *redlock.Manager, keys candidate.Keys) error {
-	ctx := cmd.Context()
+func showHistory(cmd *cobra.Command, o output, m *redlock.Manager, n scan.Name) error {
+	ctx, keys := cmd.Context(), candidate.KeysOf(n.Namespace, n.Name)
 	// The history can do without the holder and the last run.
 	holder, _ := candidate.Read(ctx, m, keys)
 	last, _ := runs.Summarize(ctx, m, keys, holder.Epoch)
@@ -73,8 +76,25 @@ func showHistory(cmd *cobra.Command, o output, m *redlock.Manager, keys candidat
 	if err != nil {
 		return fmt.Errorf("reading the history, which needs +lrange +lindex and its key: %w", err)
 	}
+	if isUnknown(ctx, m, keys, terms) {
+		note := noteUnknown(n.Namespace, n.Name)
+		if !o.isTable() {
+			fmt.Fprint(cmd.ErrOrStderr(), note)
+		}
+		return o.write(cmd.OutOrStdout(), []rankedTerm{}, func(w io.Writer, _ bool) { fmt.Fprint(w, note) })
+	}
 	ranked := withRank(terms, holder)
 	return o.write(cmd.OutOrStdout(), ranked, func(w io.Writer, wide bool) { writeTerms(w, ranked, wide) })
+}
+
+// isUnknown reports whether a name with these terms is neither an election nor a job. A vacant election without epochs has only its
+// terms, and a node that was away still has those of a job that was forgotten.
+func isUnknown(ctx context.Context, m *redlock.Manager, keys candidate.Keys, terms []election.Term) bool {
+	if kind, err := job.KindOf(ctx, m, keys); err != nil || kind != 0 {
+		return false
+	}
+	isForgotten, _ := job.IsForgotten(ctx, m, keys)
+	return len(terms) == 0 || isForgotten
 }
 
 // rankedTerm is a term of the history. Only the current one has a rank.
@@ -102,7 +122,7 @@ func isTermOf(t election.Term, identity string, epoch uint64) bool {
 
 func writeTerms(w io.Writer, terms []rankedTerm, wide bool) {
 	if len(terms) == 0 {
-		fmt.Fprintln(w, "No terms are known. Check the name and -n, and that the candidates may write the history: see redlock doctor.")
+		fmt.Fprintln(w, "No terms are known. Check that the candidates may write the history: see redlock doctor.")
 		return
 	}
 	hasRank := slices.ContainsFunc(terms, func(t rankedTerm) bool { return needsColumn(t.Rank, wide) })

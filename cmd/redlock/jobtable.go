@@ -16,7 +16,7 @@ import (
 func writeJobs(w io.Writer, c columns, jobs []electionStatus) {
 	fmt.Fprint(w, c.line("NAMESPACE", "JOB", "STATE", "NEXT RUN", "LAST RUN", "ON", "TOOK", "RESULT"))
 	for _, s := range jobs {
-		last, took, result := s.LastRun, "-", s.LastRun.Result
+		last, took, result := s.LastRun, "-", joinLines(s.LastRun.Result)
 		if !last.End.IsZero() {
 			took = seconds(last.End.Sub(last.Start)).String()
 		}

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/redlock"
 )
 
 const (
@@ -92,5 +94,20 @@ func (s electionStatus) name() scan.Name { return scan.Name{Namespace: s.Namespa
 
 func (r *reader) describeElsewhere(ctx context.Context) string {
 	found, _, _ := r.find(ctx, scan.All, maxScanTime) // it is only a hint
-	return cmp.Or(scan.Elsewhere(found), "This Redis has no elections.")
+	inUse := make(map[scan.Name]scan.Kind)
+	for n, kind := range found {
+		if namespace := (scan.Name{Namespace: n.Namespace}); inUse[namespace] == 0 && confirm(ctx, r.Manager, n, kind) != 0 {
+			inUse[namespace] = kind
+		}
+	}
+	return cmp.Or(scan.Elsewhere(inUse), "This Redis has no elections.")
+}
+
+// confirm returns what a name with these keys is, because a job that was forgotten still has some. If Redis does not tell, the keys do.
+func confirm(ctx context.Context, m *redlock.Manager, n scan.Name, byKeys scan.Kind) scan.Kind {
+	kind, err := job.KindOf(ctx, m, candidate.KeysOf(n.Namespace, n.Name))
+	if err != nil {
+		return byKeys
+	}
+	return kind | byKeys&scan.Group
 }

@@ -87,7 +87,7 @@ func TestStatusShowsGroupsNamespacesAndWhatIsUnknown(t *testing.T) {
 	}
 	for args, want := range map[string]string{
 		"":               `There are some in "shop"`,
-		"typo":           `No election "typo" is known`,
+		"typo":           `No election or job "typo" is known`,
 		"-A":             `^NAMESPACE.*\nshop +settle +12 of 12 shards led.*\n$`,
 		"settle -n shop": `(?s)MEMBER.*settle/2 .*settle/9 .*settle/10 `,
 	} {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -26,6 +27,8 @@ func (o *output) validate() error {
 	}
 	return usageError(fmt.Errorf("--output is %q: it can be table, wide, json or yaml", o.format))
 }
+
+func (o *output) isTable() bool { return o.format == "table" || o.format == "wide" }
 
 // write writes v, or what table writes in columns that tabs separate.
 func (o *output) write(w io.Writer, v any, table func(w io.Writer, wide bool)) error {
@@ -61,3 +64,8 @@ func line(cells ...any) string {
 	}
 	return strings.Join(texts, "\t") + "\n"
 }
+
+var spacing = regexp.MustCompile(`(\r?\n|[\t ])+`)
+
+// joinLines lets an error of several lines read as one. Unlike oneLine it leaves all other control characters for line to show.
+func joinLines(text string) string { return strings.Trim(spacing.ReplaceAllString(text, " "), " ") }

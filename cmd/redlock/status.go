@@ -28,7 +28,7 @@ Jobs have a table of their own:
 
   STATE     idle, running or suspended; "triggered" while a trigger waits; "not renewed" if the
             process of a run has missed a renewal
-  NEXT RUN  known only for jobs of the Go package cronjob
+  NEXT RUN  the next tick or retry; known only for jobs of the Go package cronjob
   RESULT    of the last run, or why the job does not run as scheduled
 
 With Redlock it also shows the state of each node, and since when a node does not answer.
@@ -94,16 +94,15 @@ func (r *reader) showOne(cmd *cobra.Command, o output, n scan.Name) error {
 			return err
 		}
 	}
-	note := ""
-	if s.Identity == "" && s.Epoch == 0 && s.LastRun == nil && s.Group == nil {
-		note = line(fmt.Sprintf("No election %q is known in the namespace %q: redlock status -A lists all.", n.Name, n.Namespace))
-	}
-	if o.format == "json" || o.format == "yaml" {
-		fmt.Fprint(cmd.ErrOrStderr(), note)
+	if s.isUnknown() && !o.isTable() {
+		fmt.Fprint(cmd.ErrOrStderr(), noteUnknown(n.Namespace, n.Name))
 	}
 	return o.write(cmd.OutOrStdout(), s, func(w io.Writer, wide bool) {
-		writeStatus(w, columns{wide: wide}, s)
-		fmt.Fprint(w, note)
+		if s.isUnknown() {
+			fmt.Fprint(w, noteUnknown(n.Namespace, n.Name))
+		} else {
+			writeStatus(w, columns{wide: wide}, s)
+		}
 		switch {
 		case s.Group != nil:
 			writeGroup(w, columns{wide: wide}, s)
@@ -127,12 +126,14 @@ func (r *reader) showList(cmd *cobra.Command, o output, namespace string) error 
 	if err != nil {
 		return err
 	}
+	list = slices.DeleteFunc(list, func(s electionStatus) bool { return s.isForgotten || s.isUnknown() && found[s.name()] == scan.Control })
 	if !complete {
 		fmt.Fprintf(cmd.ErrOrStderr(), "redlock: there may be more elections than these %d: name the one that you want to see\n", len(list))
 	}
 	return o.write(cmd.OutOrStdout(), list, func(w io.Writer, wide bool) {
-		writeStatus(w, columns{namespace == scan.All, wide}, r.inGroups(ctx, list, found)...)
-		if len(found) == 0 && complete {
+		rows := r.inGroups(ctx, list, found)
+		writeStatus(w, columns{namespace == scan.All, wide}, rows...)
+		if len(rows) == 0 && complete {
 			fmt.Fprint(w, line(r.describeElsewhere(ctx)))
 		}
 		r.writeSilentNodes(w)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -18,7 +20,8 @@ type target struct {
 
 	// Set by read.
 	holder  candidate.Holder
-	last    runs.LastRun
+	record  runs.LastRun // as it is stored
+	last    runs.LastRun // with the Preview
 	control runs.Control
 }
 
@@ -26,7 +29,7 @@ func (t *target) read(ctx context.Context) error {
 	m := t.manager
 	t.holder, _ = candidate.Read(ctx, m, t.keys) // it only makes the answer more precise
 	s, err := runs.ReadState(ctx, m, t.keys)
-	t.last, t.control = s.Shown(), s.Requests()
+	t.record, t.last, t.control = s.Record, s.Shown(), s.Requests()
 	if candidate.IsForbidden(err) {
 		return fmt.Errorf("cannot read %s: the Redis user needs ~%s*: %w", t.name, t.keys.ControlLock, err)
 	}
@@ -46,8 +49,8 @@ func (t target) checkIsJob(ctx context.Context) error {
 	if !t.last.IsEmpty() {
 		return nil
 	}
-	epoch, _ := t.manager.LastToken(ctx, t.keys.Epoch) // without it, the name is refused as unknown
-	if epoch > 0 || t.holder.Held() {
+	kind, _ := job.KindOf(ctx, t.manager, t.keys) // without it, the name is refused as unknown
+	if kind&scan.Election != 0 {
 		return fmt.Errorf("%s is an election, and no job: redlock step-down ends the term of its leader", t.name)
 	}
 	return fmt.Errorf("no job %q is known in the namespace %q: redlock status -A lists all", t.name, t.namespace)

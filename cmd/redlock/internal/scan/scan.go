@@ -43,9 +43,10 @@ const (
 	Election Kind = 1 << iota // it has a leader, or has had one with an epoch
 	Job
 	Group
+	Control // of a job, which has no other key if it is new and waits for a lock delay
 )
 
-var kinds = map[string]Kind{"lease": Election, "epoch": Election, "last-run": Job, "members": Group}
+var kinds = map[string]Kind{"lease": Election, "epoch": Election, "last-run": Job, "members": Group, "control": Control}
 
 // Find scans all keys of the server, or of all primaries of a Cluster. It calls found for those of the namespace, one at a time.
 func Find(ctx context.Context, client redis.UniversalClient, namespace string, found func(Name, Kind)) error {

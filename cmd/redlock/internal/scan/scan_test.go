@@ -30,14 +30,14 @@ func TestElectionsOfANamespaceAreFound(t *testing.T) {
 	for _, key := range []string{
 		"{ns/led}:lease", "{ns/led}:epoch", "{ns/vacant}:epoch", "{ns/without-epochs}:lease", "{ns/with/slash}:lease",
 		"{ns/other}:store", "{ns/}:lease", "{ns2/far}:lease", "{/near}:lease", "ns/plain", "{n*/star}:lease", "{nanas/x}:lease",
-		"{ns/asked}", "{ns/asked}:control", "{ns/asked}:control-fence",
+		"{ns/asked}", "{ns/asked}:control-fence", "{ns/new}:control",
 	} {
 		if err := client.Set(t.Context(), key, 1, 0).Err(); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for namespace, want := range map[string][]string{
-		"ns": {"led", "vacant", "with/slash", "without-epochs"}, "": {"near"}, "n*": {"star"}, "nobody": nil,
+		"ns": {"led", "new", "vacant", "with/slash", "without-epochs"}, "": {"near"}, "n*": {"star"}, "nobody": nil,
 	} {
 		if got := names(t, client, namespace); !slices.Equal(got, want) {
 			t.Errorf("namespace %q has %q, want %q", namespace, got, want)

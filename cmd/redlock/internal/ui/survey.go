@@ -26,6 +26,9 @@ const (
 
 	// The commands of a read of a key, of what a job adds to that, and of a history.
 	readCost, jobCost, historyCost = 3, 2 * readCost, 7
+
+	// forgottenCost is the most that job.IsForgotten takes. For most elections it is one read.
+	forgottenCost = 3 * readCost
 )
 
 // survey reads the state of the elections and nodes while somebody views the page. Many elections take turns.
@@ -45,6 +48,7 @@ type row struct {
 	Election
 	members   *scan.Members
 	read      time.Time
+	isGone    bool // its keys are only what a job has left
 	historyOf Term // the term during which the history was last read
 }
 
@@ -106,7 +110,11 @@ func (s *survey) readSome(ctx context.Context, sorted []scan.Name, found map[sca
 		for _, cost := range []struct {
 			commands int
 			due      bool
-		}{{readCost, true}, {readCost, len(s.each) > 0}, {jobCost, found[n]&scan.Job != 0}, {1, found[n]&scan.Group != 0}, {historyCost, withHistory}} {
+		}{
+			{readCost, true}, {readCost, len(s.each) > 0}, {jobCost, mayBeJob(found[n])}, {1, found[n]&scan.Group != 0}, {historyCost, withHistory},
+			{readCost, withHistory && r.Leader == "" && !r.IsJob}, // job.IsForgotten, whose other reads take the place of the history
+			{forgottenCost, !withHistory && !known && mayBeJob(found[n])},
+		} {
 			if cost.due {
 				spent += cost.commands
 			}
@@ -122,7 +130,8 @@ func (s *survey) readRow(ctx context.Context, r *row, n scan.Name, kind scan.Kin
 		r.IsJob = wasJob // it stays in its section
 		return
 	}
-	if withHistory {
+	r.isGone = s.isGone(ctx, r.Election, n, kind, withHistory)
+	if withHistory && !r.isGone {
 		var err error
 		if r.stored, err = s.readHistory(ctx, n, r.Election); err == nil || candidate.IsForbidden(err) {
 			r.historyOf = Term{Leader: r.Leader, Epoch: r.Epoch, since: r.Since}
@@ -144,6 +153,21 @@ func (s *survey) readRow(ctx context.Context, r *row, n scan.Name, kind scan.Kin
 	}
 }
 
+func mayBeJob(kind scan.Kind) bool { return kind&(scan.Job|scan.Control) != 0 }
+
+// isGone reports whether e is neither a job nor an election. If it has no key of a job, that waits for the turn of its history.
+func (s *survey) isGone(ctx context.Context, e Election, n scan.Name, kind scan.Kind, withHistory bool) bool {
+	switch {
+	case e.Leader != "" || e.LastRun != nil || !mayBeJob(kind) && !withHistory:
+		return false
+	case kind == scan.Control:
+		return true
+	default:
+		isForgotten, _ := job.IsForgotten(ctx, s.cfg.Manager, candidate.KeysOf(n.Namespace, n.Name)) // in doubt it is shown
+		return isForgotten
+	}
+}
+
 func (s *survey) readHistory(ctx context.Context, n scan.Name, e Election) ([]election.Term, error) {
 	if e.IsJob {
 		return job.Runs(ctx, s.cfg.Manager, candidate.KeysOf(n.Namespace, n.Name), e.LastRun)
@@ -157,7 +181,7 @@ func (s *survey) readElection(ctx context.Context, n scan.Name, kind scan.Kind) 
 		e.Name = n.Namespace + "/" + n.Name
 	}
 	h, err := candidate.Read(ctx, s.cfg.Manager, keys)
-	if err == nil && kind&scan.Job != 0 {
+	if err == nil && mayBeJob(kind) {
 		e.LastRun, err = runs.Summarize(ctx, s.cfg.Manager, keys, h.Epoch)
 	}
 	// If an election has the name of a scheduled job, the page must say that the job is overdue.
@@ -193,6 +217,9 @@ func (s *survey) describe(sorted []scan.Name, found map[scan.Name]scan.Kind) *St
 		r.stored, age = nil, max(age, time.Since(r.read))
 		if r.members != nil {
 			state.Groups = append(state.Groups, Group{r.Name, r.members})
+		}
+		if r.isGone {
+			continue
 		}
 		if of, number := n.Shard(); number >= 0 && s.rows[of] != nil && s.rows[of].members != nil {
 			if e.Group = s.rows[of].Name; number >= s.rows[of].members.Shards {
