@@ -4,13 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 )
-
-func rankOf(l election.Leader) candidate.Rank {
-	return candidate.Rank{Priority: l.Priority, Unable: l.Unable, Pinned: l.Pinned}
-}
 
 // describeRank returns a text such as "priority 5, pinned", or "" for the default rank.
 func describeRank(r candidate.Rank) string {

@@ -9,7 +9,6 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -93,7 +92,7 @@ func TestTextFromRedisCannotControlTheTerminal(t *testing.T) {
 	}
 	wantFailure(t, []string{"step-down", name, "--redis", addr, "--wait", "0s"}, exitFailure, shown[:1])
 	var text strings.Builder
-	check(t, showText(&text, newChange(election.Leader{Identity: forged, Epoch: 7, Advertised: "\x1b]0;c\a"})))
+	check(t, showText(&text, change{Identity: forged, Epoch: 7, Advertised: "\x1b]0;c\a"}))
 	if _, got, _ := strings.Cut(text.String(), "  "); got != shown+" leads, epoch 7, advertises \ufffd]0;c\ufffd\n" {
 		t.Errorf("watch says %q", got)
 	}

@@ -4,13 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -18,12 +18,15 @@ func newWatchCommand(g *globals) *cobra.Command {
 	var format string
 	cmd := &cobra.Command{
 		Use:   "watch NAME",
-		Short: "Show who leads an election, and every change",
+		Short: "Show every change of a leader, or every run of a job",
 		Long: `Show who leads an election, and every change, until it is interrupted.
 
 The first line is the current leader. A change is shown when the leader releases the lease, or
 when the lease of a leader that died expires. The same leader is shown again when its rank or
-what it advertises changes. Nothing is shown while Redis cannot be reached.`,
+what it advertises changes. Nothing is shown while Redis cannot be reached.
+
+For a job it shows when a run begins, and how it ends. A run of less than a second may show only
+with its end.`,
 		Example: `  redlock watch nightly
   redlock watch billing -n prod -o json | while read -r change; do notify "$change"; done`,
 		Args:              cobra.ExactArgs(1),
@@ -41,19 +44,11 @@ what it advertises changes. Nothing is shown while Redis cannot be reached.`,
 			if err := refuseOtherType(cmd.Context(), c.Manager, keys); err != nil {
 				return err
 			}
-			var last election.Leader
-			for l := range election.Watch(cmd.Context(), c.Manager, g.namespace, args[0]) {
-				next := newChange(l)
-				if last.Identity != "" && !isSameTerm(l, last) {
-					terms, _ := election.History(cmd.Context(), c.Manager, g.namespace, args[0]) // the reason is optional
-					next.Reason = reasonFor(last, terms)
-				}
-				last = l
-				if err := show(cmd.OutOrStdout(), next); err != nil {
-					return err
-				}
+			if kind, err := job.KindOf(cmd.Context(), c.Manager, keys); err == nil && kind == 0 { // it may yet begin
+				fmt.Fprint(cmd.ErrOrStderr(), noteUnknown(g.namespace, args[0]))
 			}
-			return nil
+			w := watcher{manager: c.Manager, keys: keys}
+			return w.follow(cmd.Context(), func(next change) error { return show(cmd.OutOrStdout(), next) })
 		},
 	}
 	cmd.Flags().StringVarP(&format, "output", "o", "text", "text, or json: an object on a line for each change")
@@ -64,40 +59,31 @@ what it advertises changes. Nothing is shown while Redis cannot be reached.`,
 // change is one line of output.
 type change struct {
 	Time     time.Time  `json:"time"`
-	Identity string     `json:"identity"` // "" when nobody leads
+	Identity string     `json:"identity"` // "" when nobody leads, or no run is in progress
 	Epoch    uint64     `json:"epoch,omitempty"`
 	Since    *time.Time `json:"since,omitempty"`
 
 	Advertised string            `json:"advertised,omitempty"` // by the leader
-	Reason     redlock.EndReason `json:"reason,omitempty"`     // why the term of the last line has ended
+	Reason     redlock.EndReason `json:"reason,omitempty"`     // why the term or run of the last line has ended
+	LastRun    *runs.Summary     `json:"lastRun,omitempty"`    // of a job
 
 	candidate.Rank // of the leader
-}
 
-func isSameTerm(a, b election.Leader) bool {
-	return a.Identity == b.Identity && a.Epoch == b.Epoch && a.Since.Equal(b.Since)
-}
-
-func reasonFor(l election.Leader, terms []election.Term) redlock.EndReason {
-	for _, t := range slices.Backward(terms) {
-		if isTermOf(t, l.Identity, l.Epoch) {
-			return t.Reason
-		}
-	}
-	return ""
-}
-
-func newChange(l election.Leader) change {
-	c := change{Time: time.Now(), Identity: l.Identity, Epoch: l.Epoch, Advertised: l.Advertised, Rank: rankOf(l)}
-	if !l.Since.IsZero() {
-		c.Since = &l.Since
-	}
-	return c
+	isJob bool
 }
 
 func showJSON(w io.Writer, c change) error { return json.NewEncoder(escaping{w}).Encode(c) }
 
 func showText(w io.Writer, c change) error {
+	describe := c.describeLeader
+	if c.isJob {
+		describe = c.describeRun
+	}
+	_, err := fmt.Fprint(w, line(c.Time.Format(time.DateTime)+"  "+describe()))
+	return err
+}
+
+func (c change) describeLeader() string {
 	text := "nobody leads"
 	if c.Identity != "" {
 		text = c.Identity + " leads"
@@ -114,6 +100,20 @@ func showText(w io.Writer, c change) error {
 	if c.Reason != "" {
 		text += fmt.Sprintf(" (last term: %s)", c.Reason)
 	}
-	_, err := fmt.Fprint(w, line(c.Time.Format(time.DateTime)+"  "+text))
-	return err
+	return text
+}
+
+func (c change) describeRun() string {
+	switch last := c.LastRun; {
+	case c.Identity != "" && c.Reason != "":
+		return fmt.Sprintf("running on %s, epoch %d (last run: %s)", c.Identity, c.Epoch, c.Reason)
+	case c.Identity != "":
+		return fmt.Sprintf("running on %s, epoch %d", c.Identity, c.Epoch)
+	case last == nil || last.Outcome == "":
+		return "not running"
+	case last.Error != "":
+		return fmt.Sprintf("not running (last run on %s: %s: %s)", last.Identity, last.LastOutcome(), joinLines(last.Error))
+	default:
+		return fmt.Sprintf("not running (last run on %s: %s)", last.Identity, last.LastOutcome())
+	}
 }

@@ -1,0 +1,122 @@
+package main
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
+	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// The longest times between two reads are those of election.Watch. That alone would miss short runs, and take every holder for a run.
+const maxHeldWait, maxVacantWait = time.Minute, time.Second
+
+// watcher finds the changes of an election or a job. It decides with each read which of them the name is.
+type watcher struct {
+	manager *redlock.Manager
+	keys    candidate.Keys
+	shown   *sight // nil at first
+}
+
+// sight is the result of one read.
+type sight struct {
+	holder candidate.Holder // of a job, only during a run
+	last   *runs.Summary    // nil for an election, and for a job that was forgotten
+	isJob  bool
+}
+
+// follow calls show with each change, until ctx ends or show fails.
+func (w *watcher) follow(ctx context.Context, show func(change) error) (failure error) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	releases := candidate.Watch(w.manager, w.keys, candidate.DefaultRetryPeriod)
+	defer releases.Close()
+	_ = candidate.Follow(ctx, releases, maxHeldWait, maxVacantWait, func() (candidate.Holder, error) {
+		s, isSettled, err := w.read(ctx)
+		if isSettled && (w.shown == nil || !s.equal(*w.shown)) {
+			if failure = show(w.changeTo(ctx, s)); failure != nil {
+				stop()
+			}
+			w.shown = &s
+		}
+		if s.isJob { // a run may begin and end while its lease stays, and nothing is published then
+			return candidate.Holder{}, err
+		}
+		return s.holder, err
+	})
+	return failure
+}
+
+// read returns what the name is now. That is not settled while the history still lacks the exit code of a command that has ended.
+func (w *watcher) read(ctx context.Context) (_ sight, isSettled bool, _ error) {
+	h, err := candidate.Read(ctx, w.manager, w.keys)
+	if err != nil {
+		return sight{}, false, err
+	}
+	last, err := runs.Summarize(ctx, w.manager, w.keys, h.Epoch)
+	switch wasJob := w.shown != nil && w.shown.isJob; {
+	case err != nil:
+		return sight{}, false, err
+	case last == nil && wasJob && !h.Ranked:
+		return sight{isJob: true}, true, nil
+	case !job.Is(last, h):
+		return sight{holder: h}, true, nil
+	case last.IsRunning:
+		return sight{holder: h, last: last, isJob: true}, h.Epoch == last.Fence, nil // otherwise it has begun between the two reads
+	default:
+		return sight{last: last, isJob: true}, !h.Ranked || h.Epoch != last.Fence, nil
+	}
+}
+
+func (s sight) equal(other sight) bool {
+	if s.isJob != other.isJob || !s.holder.SameTerm(other.holder) {
+		return false
+	}
+	if s.isJob {
+		return s.lastFence() == other.lastFence()
+	}
+	return s.holder.Advertised == other.holder.Advertised && s.holder.Rank == other.holder.Rank
+}
+
+func (s sight) lastFence() uint64 {
+	if s.last == nil {
+		return 0
+	}
+	return s.last.Fence
+}
+
+func (w *watcher) changeTo(ctx context.Context, s sight) change {
+	h := s.holder
+	c := change{
+		Time: time.Now(), Identity: h.HolderIdentity, Epoch: h.Epoch, Advertised: h.Advertised, Rank: h.Rank, LastRun: s.last, isJob: s.isJob,
+	}
+	if !h.AcquireTime.IsZero() {
+		c.Since = &h.AcquireTime
+	}
+	if w.shown != nil && w.shown.holder.Held() && !h.SameTerm(w.shown.holder) {
+		c.Reason = w.reasonFor(ctx, w.shown.holder, s.last)
+	}
+	return c
+}
+
+// reasonFor returns why the term or run of ended is over, or "". last may be nil.
+func (w *watcher) reasonFor(ctx context.Context, ended candidate.Holder, last *runs.Summary) redlock.EndReason {
+	var terms []redlock.Term // the reason is optional, so errors do not matter
+	if last != nil {
+		terms, _ = last.History(ctx, w.manager, w.keys)
+	} else {
+		terms, _ = w.manager.History(ctx, w.keys.Lease, w.keys.Epoch)
+	}
+	for _, t := range slices.Backward(terms) {
+		if isTermOf(t, ended.HolderIdentity, ended.Epoch) && t.Reason != "" {
+			return t.Reason
+		}
+	}
+	if last != nil && last.Fence == ended.Epoch { // the job keeps no history, or has yet to release its lease
+		return redlock.EndReason(last.LastOutcome())
+	}
+	return ""
+}
