@@ -19,7 +19,8 @@ func newSuspendCommand(g *globals) *cobra.Command {
 		Use:   "suspend NAME",
 		Short: "Let a job skip its ticks until it is resumed",
 		Long: `Let a job skip its ticks until redlock resume. They do not count as missed. A run that has
-begun ends normally. Redis keeps the suspension, so it outlasts a deployment.` + controlHelp,
+begun ends normally, unless redlock stop ends it. Redis keeps the suspension, so it outlasts a
+deployment.` + controlHelp,
 		Example: `  redlock suspend invoices -n billing`,
 	})
 }

@@ -68,13 +68,13 @@ func TestRequestsThatNobodyWouldObeyAreRefused(t *testing.T) {
 	runCandidate(t, j.server.Addr(), "", "vacant", "somebody")()
 	check(t, j.server.Client().Set(t.Context(), "{/crontab}:last-run", `{"outcome":"succeeded","exitCode":0}`, 0).Err())
 	redis := "--redis=" + j.server.Addr()
-	for _, command := range []string{"suspend", "trigger", "resume"} {
+	for _, command := range []string{"suspend", "trigger", "resume", "stop", "forget"} {
 		wantFailure(t, []string{command, "typo", redis}, exitFailure, `no job "typo" is known`, "redlock status -A")
 		wantFailure(t, []string{command, "led", redis}, exitFailure, "led is an election", "step-down")
 		wantFailure(t, []string{command, "vacant", redis}, exitFailure, "vacant is an election")
 		wantFailure(t, []string{command, "a{b", redis}, exitUsage, `Name is "a{b"`)
 	}
-	for _, command := range []string{"suspend", "trigger"} {
+	for _, command := range []string{"suspend", "trigger", "stop"} {
 		wantFailure(t, j.args(command), exitFailure, "robfig/cron", "move it to package cronjob")
 		wantFailure(t, []string{command, "crontab", redis}, exitFailure, "run --once", "change its crontab")
 	}
@@ -100,7 +100,7 @@ func TestShellCompletesOnlyJobsForRequests(t *testing.T) {
 	j := newGoJob(t)
 	j.schedule(cronjob.Job{Schedule: hourly})
 	runCandidate(t, j.server.Addr(), "", "election", "somebody")
-	for _, command := range []string{"suspend", "resume", "trigger"} {
+	for _, command := range []string{"suspend", "resume", "trigger", "stop", "forget"} {
 		if _, stdout, _ := runLine(t, cobra.ShellCompRequestCmd, command, "--redis", j.server.Addr(), ""); stdout != "job\n:4\n" {
 			t.Errorf("%s: %q", command, stdout)
 		}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"regexp"
+	"sync"
 	"testing"
 	"time"
 
@@ -21,16 +22,20 @@ type goJob struct {
 	manager *redlock.Manager
 	began   chan struct{}
 	results chan error
+
+	// Set by schedule.
+	scheduler    *cronjob.Scheduler
+	endScheduler func()
 }
 
 // newGoJob starts the server, and no Scheduler yet.
 func newGoJob(t *testing.T) *goJob {
 	t.Helper()
 	j := &goJob{t: t, server: redistest.Start(t), began: make(chan struct{}, 100), results: make(chan error)}
-	var err error
-	j.manager, err = redlock.NewSingle(j.server.Client(), redlock.Config{OperationTimeout: time.Minute})
+	m, err := redlock.NewSingle(j.server.Client(), redlock.Config{OperationTimeout: time.Minute})
 	check(t, err)
-	t.Cleanup(func() { _ = j.manager.Close() })
+	t.Cleanup(func() { _ = m.Close() })
+	j.manager = m
 	return j
 }
 
@@ -38,20 +43,26 @@ func newGoJob(t *testing.T) *goJob {
 func (j *goJob) schedule(job cronjob.Job) {
 	j.t.Helper()
 	job.Name = "job"
-	job.Run = func(context.Context, time.Time, uint64) error {
+	job.Run = func(ctx context.Context, _ time.Time, _ uint64) error {
 		j.began <- struct{}{}
 		select {
 		case err := <-j.results:
 			return err
-		case <-j.t.Context().Done():
-			return nil
+		case <-ctx.Done():
+			return ctx.Err()
 		}
 	}
-	scheduler, err := cronjob.New(cronjob.Config{Manager: j.manager, Identity: "web-1"}, job)
+	scheduler, err := cronjob.New(cronjob.Config{Manager: j.manager, Identity: "web-1", TerminationGracePeriod: time.Millisecond}, job)
 	check(j.t, err)
+	ctx, cancel := context.WithCancel(j.t.Context())
 	ended := make(chan error)
-	go func() { ended <- scheduler.Run(j.t.Context()) }()
-	j.t.Cleanup(func() { check(j.t, <-ended) })
+	go func() { ended <- scheduler.Run(ctx) }()
+	j.scheduler = scheduler
+	j.endScheduler = sync.OnceFunc(func() {
+		cancel()
+		check(j.t, <-ended)
+	})
+	j.t.Cleanup(j.endScheduler)
 	j.await("status", `JOB`)
 }
 
@@ -62,6 +73,14 @@ func (j *goJob) awaitRun() {
 	case <-time.After(time.Minute):
 		j.t.Fatal("no run begins")
 	}
+}
+
+// runOnce triggers a run, and gives it a result.
+func (j *goJob) runOnce(result error) {
+	j.t.Helper()
+	j.want("trigger", `^job is triggered\n$`)
+	j.awaitRun()
+	j.results <- result
 }
 
 func (j *goJob) args(command string, flags ...string) []string {
@@ -124,7 +143,7 @@ func TestRunningJobIsNoElection(t *testing.T) {
 	j.awaitRun()
 	j.want("status", jobsHeader+`job +running +.* ago\) +web-1 +- +-\n$`)
 	j.want("history", runsHeader+`\d+ +web-1 .* failed\n\d+ +web-1 .* succeeded\n\d+ +web-1 +`+dateTime+` +- +\S+ +running\n$`)
-	wantFailure(t, j.args("step-down", "--wait=1s"), exitFailure, "is a job, and has no leader", "redlock suspend")
+	wantFailure(t, j.args("step-down", "--wait=1s"), exitFailure, "is a job, and has no leader", "redlock stop", "redlock suspend")
 }
 
 func TestRunMissesARenewalOnlyAfterAThirdOfItsLease(t *testing.T) {

@@ -54,7 +54,7 @@ func newRootCommand(g *globals) *cobra.Command {
 	root.AddCommand(
 		newRunCommand(g), newSidecarCommand(g), newUICommand(g),
 		newStatusCommand(g), newWatchCommand(g), newHistoryCommand(g), newStepDownCommand(g), newEpochCommand(g), newDoctorCommand(g),
-		newSuspendCommand(g), newResumeCommand(g), newTriggerCommand(g),
+		newSuspendCommand(g), newResumeCommand(g), newTriggerCommand(g), newStopCommand(g), newForgetCommand(g),
 		newManCommand(),
 	)
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", ".FlagUsagesWrapped 100") + exitCodes)

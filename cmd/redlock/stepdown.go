@@ -34,7 +34,7 @@ duration, 15s by default. The command says so. To prevent that, name the next le
 it is then pinned, and keeps its whole term against any priority, unless it becomes unable to
 work. Priorities count again when that term ends, for example by another step-down.
 
-A job in Go has no leader: see redlock suspend.
+A job in Go has no leader: redlock stop ends its run, and redlock suspend skips its ticks.
 
 The Redis user must be allowed to write the lease.`,
 		Example: `  redlock step-down nightly
@@ -117,11 +117,11 @@ func (r *reader) isHeldByCommand(ctx context.Context, s electionStatus) bool {
 
 // errNoLeader is the answer of step-down for a job.
 func errNoLeader(s electionStatus) error {
-	remedy := "stop its scheduler, because redlock suspend works only for jobs of the Go package cronjob"
+	remedy := "to keep it from running, stop its scheduler, because redlock suspend works only for jobs of the Go package cronjob"
 	if s.LastRun.IsScheduled() {
-		remedy = "use redlock suspend"
+		remedy = "redlock stop ends its run, and redlock suspend keeps it from running"
 	}
-	return fmt.Errorf("%s is a job, and has no leader: to keep it from running, %s", s.Name, remedy)
+	return fmt.Errorf("%s is a job, and has no leader: %s", s.Name, remedy)
 }
 
 // willTakeBack reports whether the old leader outranks the next one by its priority.

@@ -1,0 +1,234 @@
+//go:build linux || darwin
+
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ndyakov/go-redlock/cronjob"
+	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+const (
+	forgotten  = `^job is forgotten; `
+	unknownJob = `^No election or job "job" is known in the namespace "": redlock status -A lists all\.\n$`
+)
+
+// completions returns what the shell offers after a subcommand. It takes a process, because cobra cannot complete in parallel.
+func (j *goJob) completions(command string) string {
+	c := start(j.t, "", cobra.ShellCompRequestCmd, command, "--redis", j.server.Addr(), "")
+	c.code()
+	return strings.TrimSuffix(c.stdout.String(), ":4\n")
+}
+
+// onPage returns the rows that the web page gets first.
+func (j *goJob) onPage() (rows []string) {
+	j.t.Helper()
+	url, interrupt := serve(j.t, "ui", "--redis", j.server.Addr(), "--timeout", "1m")
+	defer interrupt()
+	defer http.DefaultClient.CloseIdleConnections()
+	resp, err := http.Get(strings.TrimSuffix(url, "/") + "/events")
+	check(j.t, err)
+	defer resp.Body.Close()
+	var state struct {
+		Elections []struct {
+			Name  string
+			IsJob bool
+		}
+	}
+	for lines := bufio.NewScanner(resp.Body); lines.Scan(); {
+		if text, _ := strings.CutPrefix(lines.Text(), "data: "); strings.HasPrefix(text, `{"time"`) {
+			check(j.t, json.Unmarshal([]byte(text), &state))
+			break
+		}
+	}
+	for _, e := range state.Elections {
+		rows = append(rows, fmt.Sprint(e.Name, " is a job: ", e.IsJob))
+	}
+	return rows
+}
+
+// wantGone checks that nothing shows the job.
+func (j *goJob) wantGone() {
+	j.t.Helper()
+	redis := "--redis=" + j.server.Addr()
+	j.want("status", unknownJob)
+	j.want("history", unknownJob)
+	for _, args := range [][]string{{"status", redis}, {"status", "-A", redis}, {"status", "-n", "other", redis}} {
+		if out := succeed(j.t, args...); strings.Count(out, "\n") != 2 || !strings.HasSuffix(out, "This Redis has no elections.\n") {
+			j.t.Errorf("%q:\n%s", args, out)
+		}
+	}
+	if out := succeed(j.t, "status", redis, "-o", "json"); out != "[]\n" {
+		j.t.Errorf("the list in JSON is %s", out)
+	}
+	if names := j.completions("status") + j.completions("forget"); names != "" {
+		j.t.Errorf("the shell offers %q", names)
+	}
+	if rows := j.onPage(); len(rows) > 0 {
+		j.t.Errorf("the page shows %q", rows)
+	}
+	for _, command := range []string{"forget", "stop", "suspend"} {
+		wantFailure(j.t, j.args(command), exitFailure, `no job "job" is known`)
+	}
+}
+
+func TestForgottenJobIsGoneAndItsTokensKeepGrowing(t *testing.T) {
+	t.Parallel()
+	j := newGoJob(t)
+	before := runGoJob(t, j.server, "job")
+	j.want("suspend", `^job is suspended`)
+	j.want("trigger", `^job is triggered`)
+	j.want("forget", forgotten)
+	j.wantGone()
+	keys := j.server.Client().Keys(t.Context(), "*").Val()
+	if slices.Sort(keys); !slices.Equal(keys, []string{"{/job}:fence", "{/job}:last-run", "{/job}:term"}) {
+		t.Errorf("the keys are %q", keys)
+	}
+	if after := runGoJob(t, j.server, "job"); after <= before { // which also shows that the suspension has ended
+		t.Errorf("the token %d follows %d", after, before)
+	}
+	j.want("history", runsHeader+`\d+ .* succeeded\n$`)
+}
+
+func TestForgottenCommandIsNoElectionAndItsEpochsKeepGrowing(t *testing.T) {
+	t.Parallel()
+	j := newGoJob(t)
+	wantEpoch := func(want string) {
+		t.Helper()
+		once := start(t, "", append(j.args("run", "--once"), "--", "sh", "-c", "echo $REDLOCK_EPOCH")...)
+		if code := once.code(); code != 0 || once.stdout.String() != want+"\n" {
+			t.Fatalf("exit code %d and the epoch %q, want %s", code, once.stdout.String(), want)
+		}
+	}
+	wantEpoch("1")
+	j.want("forget", forgotten)
+	j.wantGone()
+	wantEpoch("3") // forget has had 2
+	j.want("history", runsHeader+`3 .* exit code 0\n$`)
+
+	j.want("forget", forgotten)
+	check(t, j.server.Client().Del(t.Context(), "{/job}:last-run").Err()) // as its TTL does
+	j.wantGone()
+}
+
+func TestCommandIsForgottenOnRedlock(t *testing.T) {
+	t.Parallel()
+	var addrs []string
+	for _, s := range redistest.StartN(t, 3) {
+		addrs = append(addrs, s.Addr())
+	}
+	m := newMachines(t, addrs, "exit 0")
+	m.start().code()
+	name, redis := m.args[1], m.args[3:]
+	succeed(t, append([]string{"forget", name}, redis...)...)
+	for _, command := range []string{"status", "history"} {
+		if out := succeed(t, append([]string{command, name}, redis...)...); !strings.HasPrefix(out, "No election or job") {
+			t.Errorf("%s:\n%s", command, out)
+		}
+	}
+	m.start().code() // within --within of the run that was forgotten
+	m.wantRuns(2)
+}
+
+func TestElectionUnderTheNameOfAForgottenJobIsShown(t *testing.T) {
+	t.Parallel()
+	j := newGoJob(t)
+	runGoJob(t, j.server, "job")
+	j.want("forget", forgotten)
+	runCandidate(t, j.server.Addr(), "", "job", "somebody")()
+	j.want("status", `^NAME .*\njob +- +[1-9]\d* +- `)
+	j.want("history", `^EPOCH +LEADER .*\n\d+ +somebody .* released\n$`)
+	wantFailure(t, j.args("forget"), exitFailure, "job is an election")
+	if rows := j.onPage(); !slices.Equal(rows, []string{"job is a job: false"}) {
+		t.Errorf("the page shows %q", rows)
+	}
+}
+
+func TestJobThatItsProgramHasForgottenIsGone(t *testing.T) {
+	t.Parallel()
+	j := newGoJob(t)
+	j.schedule(cronjob.Job{Schedule: hourly})
+	j.runOnce(nil)
+	j.await("history", `succeeded`)
+	check(t, j.scheduler.Forget(t.Context(), "job"))
+	j.wantGone()
+}
+
+func TestForgetWorksForAJobOfAModule(t *testing.T) {
+	t.Parallel()
+	j := newGoJob(t)
+	turn := j.enterAsModule()
+	wantFailure(t, j.args("forget"), exitFailure, "it is running on ", ": wait until that run has ended\n")
+	check(t, turn.Finish(t.Context(), nil))
+	wantFailure(t, j.args("forget"), exitFailure, "still holds its lease: try again shortly") // for MinHold
+
+	j = newGoJob(t)
+	gate, err := runs.NewGate(runs.Settings{Manager: j.manager}, time.Nanosecond)
+	check(t, err)
+	turn, err = gate.Enter(t.Context(), "job")
+	check(t, err)
+	check(t, turn.Finish(t.Context(), nil))
+	j.want("forget", forgotten)
+	j.wantGone()
+}
+
+func TestForgetWaitsForARunAndThenAReplicaBeginsAnew(t *testing.T) {
+	t.Parallel()
+	j := newGoJob(t)
+	j.schedule(cronjob.Job{Schedule: hourly})
+	j.want("trigger", `^job is triggered\n$`)
+	j.awaitRun()
+	wantFailure(t, j.args("forget"), exitFailure, "it is running on web-1: use redlock stop, or wait")
+	j.results <- nil
+	j.await("history", `succeeded`)
+	j.want("forget", forgotten)
+	j.await("status", jobsHeader+`job +idle .* waits for its first tick\n$`)
+	j.await("history", `^The job has not run yet\.\n$`)
+}
+
+func TestRunOfACommandIsNeitherStoppedNorForgotten(t *testing.T) {
+	t.Parallel()
+	j := newGoJob(t)
+	j.schedule(cronjob.Job{Schedule: hourly})
+	start(t, "", append(j.args("run", "--once", "--identity=db-1"), "--", "sh", "-c", "echo ready; exec sleep 60")...).awaitOutput("ready")
+	wantFailure(t, j.args("stop"), exitFailure, "the run of job on db-1 goes on, because redlock run --once", "redlock step-down")
+	wantFailure(t, j.args("forget"), exitFailure, "it is running on db-1: wait", "redlock step-down")
+	j.want("step-down", `^db-1 has stepped down`)
+}
+
+func TestNewJobIsKnownDuringALockDelay(t *testing.T) {
+	t.Parallel()
+	j := newGoJob(t)
+	volatile, err := redlock.NewSingle(j.server.Client(), redlock.Config{OperationTimeout: time.Minute, Volatile: true})
+	check(t, err)
+	t.Cleanup(func() { _ = volatile.Close() })
+	j.manager = volatile
+	j.schedule(cronjob.Job{Schedule: hourly})
+
+	const row = jobsHeader + `job +idle +` + dateTime + ` \(in (59|60)m\) +- +- +- +waits for its first tick\n$`
+	j.want("status", row)
+	awaitMatch(t, row, func() string { return succeed(t, "status", "--redis", j.server.Addr()) })
+	if names, rows := j.completions("suspend"), j.onPage(); names != "job\n" || !slices.Equal(rows, []string{"job is a job: true"}) {
+		t.Errorf("the shell offers %q, and the page shows %q", names, rows)
+	}
+	j.want("history", `^The job has not run yet\.\n$`)
+	j.want("suspend", `^job is suspended\n$`)
+	j.want("trigger", `^job is triggered\n$`)
+	j.want("status", jobsHeader+`job +suspended, triggered `)
+	wantFailure(t, j.args("forget"), exitFailure, "a lock delay", "try again shortly")
+	if j.server.Client().Exists(t.Context(), "{/job}:last-run").Val() != 0 {
+		t.Error("the lock delay has ended before the test")
+	}
+}
