@@ -94,6 +94,36 @@ func TestPageShowsAJobInItsOwnSectionWithItsRuns(t *testing.T) {
 	b.expectFitAndContrast()
 }
 
+func TestPageShowsAnErrorOfSeveralLinesACancelledRunAndNoForgottenJob(t *testing.T) {
+	w := newWorld(t, 1)
+	results := make(chan error)
+	run := func(ctx context.Context, _ time.Time, _ uint64) error {
+		select {
+		case err := <-results:
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	stop := w.schedule("web-1", cronjob.Job{Name: "invoices", Schedule: cronjob.Every(time.Hour), Run: run})
+	b := newTab(t)
+	b.do(chromedp.Navigate(w.url))
+
+	w.request("trigger", "invoices")
+	results <- errors.New("no database:\r\n\tdb-1 is down\x1b\n")
+	b.await(`document.querySelector("#jobs .who bdi")?.textContent === "failed: no database: db-1 is down\\u001b"`)
+
+	w.request("trigger", "invoices")
+	b.await(row("invoices") + `.includes("running")`)
+	w.request("stop", "invoices")
+	b.await(row("invoices") + `.includes("cancelled") && document.title === "Elections"`)
+	b.await(`[...document.querySelectorAll("#jobs rect")].map(r => r.classList).join() === "bad,neutral"`)
+
+	stop()
+	w.request("forget", "invoices")
+	b.await(`document.querySelectorAll("#jobs > li, #elections > li").length === 0 && document.title === "Elections"`)
+}
+
 func TestTimelineOfANightlyJobReachesBackToItsLastRun(t *testing.T) {
 	w := newWorld(t, 1)
 	began := time.Now().Add(-9 * time.Hour).Format(time.RFC3339)

@@ -28,10 +28,15 @@ function connect() {
   events.addEventListener("state", (e) => showState(parse(e.data)));
 }
 
-// parse shows control characters as escapes: a right-to-left override would reverse the text that follows.
+// parse shows control characters as escapes: a right-to-left override would reverse the text that follows. Only the line
+// breaks and tabs of a job's error become spaces.
 function parse(json) {
   const escape = (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  return JSON.parse(json, (_, v) => (typeof v === "string" ? v.replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, escape) : v));
+  return JSON.parse(json, (key, value) => {
+    if (typeof value !== "string") return value;
+    const text = key === "result" ? value.replace(/(\r?\n|[\t ])+/g, " ").replace(/ $/, "") : value;
+    return text.replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, escape);
+  });
 }
 
 function showState(state) {
