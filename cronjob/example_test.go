@@ -39,7 +39,7 @@ func Example() {
 	ticks := make(chan time.Time)
 	job := cronjob.Job{
 		Name:     "invoices",
-		Schedule: cronjob.Every(time.Second), // or a cron expression, parsed by github.com/robfig/cron/v3
+		Schedule: cronjob.Every(time.Second), // or a cron expression: see Parse
 		Run: func(_ context.Context, scheduled time.Time, fence uint64) error {
 			// A real job sends fence with every write, so that its database can refuse an earlier run.
 			select {

@@ -5,6 +5,8 @@ package compat
 import (
 	"context"
 	"encoding/json"
+	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -68,5 +70,51 @@ func TestLastRunOfAReleaseIsReadWholeAndItsProcessesObeyOrIgnoreRequests(t *test
 			check(t, jobs.Resume(t.Context(), job))
 		}
 		j.awaitRuns(2)
+	})
+}
+
+func TestReleaseGoesOnAfterACancelledRunAndAfterForget(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, release version) {
+		if !release.has("cronjob") {
+			return
+		}
+		j := newJournal(t, "redis://"+redistest.Start(t).Addr())
+		m, err := redlock.NewSingle(j.client(), redlock.Config{OperationTimeout: 2 * time.Second})
+		check(t, err)
+		defer m.Close()
+		began := make(chan struct{})
+		jobs, err := cronjob.New(cronjob.Config{Manager: m, Namespace: namespace}, cronjob.Job{
+			Name: job, Schedule: cronjob.Every(200 * time.Millisecond),
+			Run: func(ctx context.Context, _ time.Time, _ uint64) error {
+				close(began)
+				<-ctx.Done()
+				return ctx.Err()
+			},
+		})
+		check(t, err)
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		running.Go(func() { _ = jobs.Run(ctx) })
+		<-began
+		jobs.Remove(job)
+		check(t, jobs.Stop(t.Context(), job))
+		var s cronjob.Status
+		await(t, "the run is cancelled", func() bool {
+			s, err = jobs.Status(t.Context(), job)
+			return err == nil && s.Runs[0].Result == cronjob.Cancelled
+		})
+		stop()
+		running.Wait()
+
+		leave := j.join(release, "cronjob", "old")
+		j.awaitRuns(2)
+		leave()
+		text, err := os.ReadFile(j.file.Name())
+		if check(t, err); strings.Contains(string(text), fmt.Sprint(" ", s.LastTick.UnixMilli())) {
+			t.Errorf("the release takes the cancelled tick over:\n%s", text)
+		}
+		check(t, jobs.Forget(t.Context(), job))
+		j.join(release, "cronjob", "again")
+		j.awaitRuns(2) // which also checks that the fencing tokens keep growing
 	})
 }
