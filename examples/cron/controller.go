@@ -6,14 +6,17 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/ndyakov/go-redlock/cronjob"
@@ -38,16 +41,41 @@ func addController(mgr ctrl.Manager, cfg cronjob.Config) error {
 	}
 	needsLeader := false // any replica may run a tick, so each must know all jobs
 	return ctrl.NewControllerManagedBy(mgr).
-		For(&Task{}).
+		For(&Task{}, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
+		Watches(&Task{}, handler.Funcs{UpdateFunc: reconcileSoon}).
 		WatchesRawSource(source.Channel(changes, &handler.EnqueueRequestForObject{})).
 		WithOptions(controller.Options{NeedLeaderElection: &needsLeader}).
-		Complete(&reconciler{api: mgr.GetClient(), uncached: mgr.GetAPIReader(), jobs: jobs})
+		Complete(newReconciler(mgr.GetClient(), mgr.GetAPIReader(), jobs))
+}
+
+// reconcileSoon answers a new status after a pause. Replicas can disagree for some seconds after an outage, and would otherwise
+// overwrite each other as fast as they can.
+func reconcileSoon(_ context.Context, e event.UpdateEvent, queue workqueue.TypedRateLimitingInterface[ctrl.Request]) {
+	queue.AddAfter(ctrl.Request{NamespacedName: client.ObjectKeyFromObject(e.ObjectNew)}, time.Second)
+}
+
+const (
+	redisTimeout = 2 * time.Second // there is one worker, so the edits of other Tasks wait for this long
+	retryPause   = 5 * time.Second
+	refreshPause = time.Minute // OnChange does not report an outage between two ticks
+)
+
+// after reconciles again after a pause. Edits go first, however many Tasks wait for a Redis that hangs.
+func after(pause time.Duration) ctrl.Result {
+	priority := handler.LowPriority
+	return ctrl.Result{RequeueAfter: pause, Priority: &priority}
 }
 
 type reconciler struct {
 	api      client.Client
 	uncached client.Reader
 	jobs     *cronjob.Scheduler
+
+	outageShown map[string]types.UID // the Task of each job that has been told of the present outage; only the one worker uses it
+}
+
+func newReconciler(api client.Client, uncached client.Reader, jobs *cronjob.Scheduler) *reconciler {
+	return &reconciler{api: api, uncached: uncached, jobs: jobs, outageShown: make(map[string]types.UID)}
 }
 
 func (r *reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
@@ -61,53 +89,49 @@ func (r *reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	if err := r.jobs.Set(job); err != nil {
 		return ctrl.Result{}, err
 	}
-	status, err := r.jobs.Status(ctx, job.Name)
+
+	redisCtx, cancel := context.WithTimeout(ctx, redisTimeout)
+	defer cancel()
+	status, err := r.jobs.Status(redisCtx, job.Name)
 	if err != nil {
-		return ctrl.Result{}, err
+		return resultOf(r.showOutage(ctx, &task, err), retryPause)
 	}
+	delete(r.outageShown, job.Name)
 	if specErr != nil { // not returned, because only an edit can mend it
 		status.Problem = specErr.Error()
 	}
-	return ctrl.Result{}, r.writeStatus(ctx, &task, status)
+	return resultOf(r.writeStatus(ctx, &task, statusOf(&task, status)), refreshPause)
 }
 
-// forget deletes the job of a deleted Task, as soon as its last run has ended.
+// resultOf ends a reconcile that has tried to write the status.
+func resultOf(err error, pause time.Duration) (ctrl.Result, error) {
+	if err == nil || apierrors.IsConflict(err) { // the newer version is reconciled when it arrives
+		return after(pause), nil
+	}
+	return ctrl.Result{}, client.IgnoreNotFound(err)
+}
+
+// forget stops the run of a deleted Task, and then deletes its job. That also ends the job on replicas whose cache is behind.
 func (r *reconciler) forget(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	job := jobName(req.Namespace, req.Name)
 	r.jobs.Remove(job)
+	delete(r.outageShown, job)
 	// This replica's cache may be behind, and the keys may belong to a new Task of this name.
 	if err := r.uncached.Get(ctx, req.NamespacedName, &Task{}); !apierrors.IsNotFound(err) {
 		return ctrl.Result{}, err
 	}
-	err := r.jobs.Forget(ctx, job)
+
+	redisCtx, cancel := context.WithTimeout(ctx, redisTimeout)
+	defer cancel()
+	err := r.jobs.Forget(redisCtx, job)
 	if errors.Is(err, cronjob.ErrRunning) {
-		return ctrl.Result{RequeueAfter: time.Second}, nil
+		if err = r.jobs.Stop(redisCtx, job); err == nil {
+			return after(time.Second), nil
+		}
 	}
-	return ctrl.Result{}, err
+	if err != nil { // not returned, because the pause would grow to many minutes
+		ctrl.LoggerFrom(ctx).Info("The job is not forgotten yet; retrying", "err", err)
+		return after(retryPause), nil
+	}
+	return ctrl.Result{}, nil
 }
-
-// writeStatus runs on all replicas. They derive the same status from the Task and from Redis, so one writes it and the others
-// find nothing to do. Anything that differs between replicas, such as the current time, would make them overwrite each other.
-func (r *reconciler) writeStatus(ctx context.Context, task *Task, s cronjob.Status) error {
-	status := TaskStatus{
-		ObservedGeneration: task.Generation,
-		Active:             s.Running,
-		Suspended:          s.Suspended,
-		LastScheduleTime:   asStored(s.LastTick),
-		LastSuccessfulTime: asStored(s.LastSuccess),
-		NextScheduleTime:   asStored(s.NextTick),
-		Problem:            s.Problem,
-	}
-	if equality.Semantic.DeepEqual(status, task.Status) {
-		return nil
-	}
-	task.Status = status
-	err := r.api.Status().Update(ctx, task)
-	if apierrors.IsConflict(err) { // the newer version is reconciled when it arrives
-		return nil
-	}
-	return client.IgnoreNotFound(err)
-}
-
-// asStored returns t as the API server stores it: in whole seconds.
-func asStored(t time.Time) metav1.Time { return metav1.NewTime(t.Truncate(time.Second)) }

@@ -67,6 +67,7 @@ func work(ctx context.Context, name string, spec TaskSpec, scheduled time.Time, 
 		log.Info("Work is done")
 		return nil
 	case <-ctx.Done():
+		log.Info("Work is cut short", "err", context.Cause(ctx))
 		return context.Cause(ctx)
 	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,6 +31,7 @@ func TestBadSpecNamesItsFieldAndHasNoTicks(t *testing.T) {
 		{Schedule: ""}:                                  "spec.schedule",
 		{Schedule: "61 * * * *"}:                        "spec.schedule",
 		{Schedule: "* * * *"}:                           "spec.schedule",
+		{Schedule: "*/5 * * * * *"}:                     "spec.schedule",
 		{Schedule: "0 9, 17 * * *"}:                     "spec.schedule",
 		{Schedule: "0 12 * * ? *"}:                      "spec.schedule",
 		{Schedule: "@every -5m"}:                        "spec.schedule",
@@ -59,6 +61,29 @@ func TestDailyTaskRunsOnceOnBothNightsOfDaylightSavingTime(t *testing.T) {
 			time.Sleep(time.Until(from)) // virtual time begins on 1 January 2000
 			if got := ticksFor(t, 50*time.Hour, TaskSpec{Schedule: "30 2 * * *", TimeZone: "Europe/Berlin"}); got != want {
 				t.Errorf("the ticks are %s, want %s", got, want)
+			}
+		})
+	}
+}
+
+// The Since of a new Task is up to a second ahead of the clock.
+func TestTriggerRightAfterSetGivesOneRun(t *testing.T) {
+	for _, age := range []time.Duration{0, 500 * time.Millisecond, 999 * time.Millisecond, 2 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			job, err := jobOf(newTask("report", "@yearly"))
+			must(t, err)
+			var runs atomic.Int32
+			job.Run = func(context.Context, time.Time, uint64) error {
+				runs.Add(1)
+				return nil
+			}
+			jobs := startScheduler(t, electiontest.New(t).Manager)
+			time.Sleep(age)
+			must(t, jobs.Set(job))
+			must(t, jobs.Trigger(t.Context(), job.Name))
+			time.Sleep(5 * time.Minute)
+			if n := runs.Load(); n != 1 {
+				t.Errorf("a Task that is %v old has %d runs, want 1", age, n)
 			}
 		})
 	}
