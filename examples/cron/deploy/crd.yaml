@@ -33,7 +33,9 @@ spec:
                 schedule:
                   type: string
                   maxLength: 256
-                  description: Five fields as in a crontab, six with the seconds first, or a form such as "@daily" or "@every 90m".
+                  description: >-
+                    Five fields as in a CronJob, a macro such as "@daily", or an interval such as "@every 90m". An interval
+                    counts from the creation of the Task, or from the edit that sets it.
                 timeZone:
                   type: string
                   maxLength: 64
