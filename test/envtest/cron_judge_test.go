@@ -19,7 +19,7 @@ func (k *task) judge() {
 	k.await("agrees with its last run", func(s taskStatus) bool {
 		runs := k.runs()
 		last := runs[len(runs)-1]
-		return !s.Active && !last.end.IsZero() && s.LastScheduleTime.Equal(last.tick) &&
+		return !s.Active && !last.end.IsZero() && s.LastScheduleTime.Equal(last.tick.Truncate(time.Second)) &&
 			!s.LastSuccessfulTime.Before(last.end.Truncate(time.Second)) && s.LastSuccessfulTime.Sub(last.end) < tickEvery/2
 	})
 	k.checkOrder()
@@ -33,7 +33,7 @@ func (k *task) checkOrder() {
 	runs := k.c.runsOf(k.job)
 	for i, r := range runs[1:] {
 		before := runs[i]
-		end := cmp.Or(before.end, before.by.killed)
+		end := cmp.Or(before.end, before.cutShort, before.by.killed)
 		if end.IsZero() || r.begin.Before(end) || r.fence <= before.fence {
 			k.c.t.Errorf("%s: %v follows %v", k.job, r, before)
 		}
@@ -79,34 +79,55 @@ func (k *task) checkTicks(completed []cronRun) {
 	for _, tick := range k.triggers {
 		check(tick, 1, 1)
 	}
-	for second := k.changes[0].from.Truncate(time.Second); second.Before(time.Now()); second = second.Add(time.Second) {
-		least, most := k.dueAt(second)
-		check(second, least, most)
+	for _, due := range k.dueTicks(completed) {
+		check(due.tick, due.least, 1)
 	}
 	if len(count) > 0 {
 		k.c.t.Errorf("%s has runs that nobody has asked for: %v", k.job, completed)
 	}
 }
 
-// dueAt returns how many runs a second must have, and may have. While a change is on its way, either schedule may apply.
-func (k *task) dueAt(second time.Time) (least, most int) {
-	possible := []phase{noTicks}
-	for _, c := range k.changes {
-		if second.After(c.to) {
-			possible = []phase{c.phase}
-		} else if second.After(c.from.Add(-time.Second)) {
-			possible = append(possible, c.phase)
+// dueTick may have one run, and must have least.
+type dueTick struct {
+	tick  time.Time
+	least int
+}
+
+// dueTicks returns the ticks of all schedules so far. While a change is on its way, either schedule may apply.
+func (k *task) dueTicks(completed []cronRun) (due []dueTick) {
+	origin := k.since()
+	for i, c := range k.changes {
+		if c.interval == noTicks {
+			continue
+		}
+		if c.isNewOrigin {
+			origin = k.originOf(c, completed)
+		}
+		next := change{from: time.Now(), to: time.Now()}
+		if i+1 < len(k.changes) {
+			next = k.changes[i+1]
+		}
+		for tick := origin.Add(c.interval); !tick.After(next.to); tick = tick.Add(c.interval) {
+			switch {
+			case tick.After(c.to) && tick.Before(next.from.Add(-time.Second)):
+				due = append(due, dueTick{tick: tick, least: 1})
+			case tick.After(c.from.Add(-time.Second)):
+				due = append(due, dueTick{tick: tick})
+			}
 		}
 	}
-	least = 1
-	for _, p := range possible {
-		if p.has(second) {
-			most = 1
-		} else {
-			least = 0
+	return due
+}
+
+// originOf returns the time at which an edit of the schedule has reached the replicas. Only its first tick tells that exactly.
+func (k *task) originOf(edit change, completed []cronRun) time.Time {
+	for _, r := range completed {
+		if origin := r.tick.Add(-edit.interval); origin.After(edit.from) && origin.Before(edit.to) {
+			return origin
 		}
 	}
-	return least, most
+	k.c.t.Errorf("%s has no run %v after its edit at %v: %v", k.job, edit.interval, edit.from, completed)
+	return edit.from
 }
 
 // checkLogs checks that no replica has missed a tick, failed a run, or failed to reconcile.
@@ -131,7 +152,7 @@ func (c *cronCluster) checkQuiet(tasks []*task) {
 		}
 		return all
 	}
-	time.Sleep(time.Second) // for the last edit
+	time.Sleep(2 * time.Second) // for the last edit, and for the reconciles that answer its status
 	before, reconciled := versions(), c.reconciles()
 	time.Sleep(tickEvery)
 	if after := versions(); !slices.Equal(before, after) {

@@ -3,6 +3,7 @@
 package envtest
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -14,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -23,7 +26,10 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
-const cronExample = "../../examples/cron"
+const (
+	cronExample  = "../../examples/cron"
+	cronPassword = "of-the-cron-test"
+)
 
 // cronCluster is examples/cron, installed from its manifests, with a Redis and the replicas that have been started so far.
 type cronCluster struct {
@@ -31,6 +37,7 @@ type cronCluster struct {
 	api                client.Client
 	namespace          string
 	binary, kubeconfig string
+	pod                corev1.PodSpec // of the Deployment
 	redis              *redistest.Server
 	admin              *cronjob.Scheduler // has no jobs, like the command
 	replicas           []*cronReplica
@@ -38,7 +45,8 @@ type cronCluster struct {
 
 func newCronCluster(t *testing.T) *cronCluster {
 	t.Helper()
-	c := &cronCluster{t: t, binary: filepath.Join(t.TempDir(), "cron"), redis: redistest.Start(t, redistest.WithArgs("--appendonly", "yes"))}
+	c := &cronCluster{t: t, binary: filepath.Join(t.TempDir(), "cron")}
+	c.redis = redistest.Start(t, redistest.WithArgs("--requirepass", cronPassword))
 	if out, err := exec.Command(goCommand(), "-C", cronExample, "build", "-race", "-o", c.binary).CombinedOutput(); err != nil {
 		t.Fatalf("building the controller: %v\n%s", err, out)
 	}
@@ -49,9 +57,13 @@ func newCronCluster(t *testing.T) *cronCluster {
 	eventually(t, "the API server accepts the sample", func() bool {
 		return c.api.Create(t.Context(), c.sample(), client.DryRunAll) == nil
 	})
-	c.kubeconfig = kubeconfigAs(t, func(user *clientcmdapi.AuthInfo) { user.Impersonate = "system:serviceaccount:default:task-controller" })
+	t.Cleanup(func() { // the replicas of a later test would run these Tasks too
+		c.must(c.api.DeleteAllOf(context.Background(), c.sample(), client.InNamespace(c.namespace)))
+	})
+	account := c.deploy()
+	c.kubeconfig = kubeconfigAs(t, func(user *clientcmdapi.AuthInfo) { user.Impersonate = account })
 
-	conn, err := connect.To(c.redis.Addr())
+	conn, err := connect.To("redis://:" + cronPassword + "@" + c.redis.Addr())
 	c.must(err)
 	t.Cleanup(func() { _ = conn.Close() })
 	c.admin, err = cronjob.New(cronjob.Config{Manager: conn.Manager, Namespace: "tasks"})
@@ -81,16 +93,36 @@ type cronReplica struct {
 	killed       time.Time // zero unless it got SIGKILL
 }
 
+// startBehindProxy starts a replica that reaches the API server through a proxy.
+func (c *cronCluster) startBehindProxy() (*cronReplica, *redistest.Proxy) {
+	c.t.Helper()
+	config, err := clientcmd.LoadFromFile(c.kubeconfig)
+	c.must(err)
+	proxy, path := proxied(c.t)
+	for _, cluster := range config.Clusters {
+		cluster.Server = "https://" + proxy.Addr()
+	}
+	c.must(clientcmd.WriteToFile(*config, path))
+	return c.startWith(path), proxy
+}
+
 // start starts a replica, and waits until it reconciles.
-func (c *cronCluster) start(flags ...string) *cronReplica {
+func (c *cronCluster) start() *cronReplica { return c.startWith(c.kubeconfig) }
+
+func (c *cronCluster) startWith(kubeconfig string) *cronReplica {
 	c.t.Helper()
 	r := &cronReplica{c: c, log: filepath.Join(c.t.TempDir(), "log"), metrics: reservePort(c.t)}
 	log, err := os.Create(r.log)
 	c.must(err)
 	defer log.Close()
 	probes := reservePort(c.t)
-	cmd := exec.Command(c.binary, append(flags, "--kubeconfig", c.kubeconfig, "--redis", c.redis.Addr(),
-		"--health-probe-bind-address", probes, "--metrics-bind-address", r.metrics)...)
+	args := c.argsWith(map[string]string{
+		"--redis":                     c.redis.Addr(),
+		"--health-probe-bind-address": probes,
+		"--metrics-bind-address":      r.metrics,
+	})
+	cmd := exec.Command(c.binary, append(args, shortLease, "--kubeconfig", kubeconfig)...)
+	cmd.Env = append(os.Environ(), c.pod.Containers[0].Env[0].Name+"="+cronPassword)
 	cmd.Stderr = log
 	r.Process, err = child.Start(cmd)
 	c.must(err)
@@ -104,9 +136,19 @@ func (c *cronCluster) start(flags ...string) *cronReplica {
 		}
 	})
 	eventually(c.t, "a replica is alive, and reconciles", func() bool {
-		return fetch(probes, "/healthz/jobs") != "" && strings.Contains(r.output(), "Starting workers")
+		if r.hasExited() {
+			c.t.Fatalf("replica %d has ended: %v", r.Pid(), r.Err())
+		}
+		isAlive := fetch(probes, c.pod.Containers[0].LivenessProbe.HTTPGet.Path) != "" && fetch(probes, "/healthz/jobs") != ""
+		return isAlive && strings.Contains(r.output(), "Starting workers")
 	})
 	return r
+}
+
+// awaitJob waits until the replica's Scheduler has a job, which its metrics tell without Redis.
+func (r *cronReplica) awaitJob(job string) {
+	r.c.t.Helper()
+	eventually(r.c.t, "a replica has the job "+job, func() bool { return strings.Contains(fetch(r.metrics, "/metrics"), job) })
 }
 
 func (r *cronReplica) kill() {
@@ -164,6 +206,8 @@ type cronRun struct {
 	by               *cronReplica
 	fence            uint64
 	tick, begin, end time.Time // end is zero unless the work is done
+	cutShort         time.Time // when its context has ended it, or zero
+	cause            string
 }
 
 func (r cronRun) String() string {
@@ -175,11 +219,15 @@ func (r cronRun) String() string {
 func (c *cronCluster) runsOf(job string) (runs []cronRun) {
 	for _, r := range c.replicas {
 		for _, line := range r.lines() {
+			isOfLine := func(run cronRun) bool { return run.by == r && run.fence == line.Fence }
 			switch {
 			case line.Job == job && line.Msg == "Work begins":
 				runs = append(runs, cronRun{by: r, fence: line.Fence, tick: line.Tick, begin: line.Time})
 			case line.Job == job && line.Msg == "Work is done":
-				runs[slices.IndexFunc(runs, func(run cronRun) bool { return run.by == r && run.fence == line.Fence })].end = line.Time
+				runs[slices.IndexFunc(runs, isOfLine)].end = line.Time
+			case line.Job == job && line.Msg == "Work is cut short":
+				run := &runs[slices.IndexFunc(runs, isOfLine)]
+				run.cutShort, run.cause = line.Time, line.Err
 			}
 		}
 	}

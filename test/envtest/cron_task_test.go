@@ -4,7 +4,6 @@ package envtest
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -16,22 +15,21 @@ import (
 	"github.com/ndyakov/go-redlock/cronjob"
 )
 
-// tickEvery is the interval of all Tasks. A tick is missed only if a busy machine delays it for that long.
-const tickEvery = 5 * time.Second
+const (
+	// tickEvery is the interval of the Tasks. A tick is missed only if a busy machine delays it for that long.
+	tickEvery   = 5 * time.Second
+	editedEvery = 6 * time.Second
 
-// phase is the second within tickEvery at which a Task ticks.
-type phase int
+	noTicks time.Duration = 0
+)
 
-const noTicks phase = -1
-
-func (p phase) schedule() string { return fmt.Sprintf("%d-59/%v * * * * *", p, tickEvery.Seconds()) }
-
-func (p phase) has(t time.Time) bool { return phase(t.Unix()%int64(tickEvery.Seconds())) == p }
+func scheduleOf(interval time.Duration) string { return "@every " + interval.String() }
 
 // change gives a Task other ticks. It reaches the replicas between from and to.
 type change struct {
-	from, to time.Time
-	phase    phase
+	from, to    time.Time
+	interval    time.Duration
+	isNewOrigin bool // the interval counts from this change, and not as before
 }
 
 // task is one resource from its creation to its deletion, with what the test has done to it.
@@ -58,40 +56,41 @@ func (c *cronCluster) sample() *unstructured.Unstructured {
 	return sample
 }
 
-func (c *cronCluster) create(name string, p phase, spec taskSpec) *task {
+func (c *cronCluster) create(name string, interval time.Duration, spec taskSpec) *task {
 	c.t.Helper()
 	k := &task{c: c, object: c.sample(), job: c.namespace + "." + name}
 	k.object.SetName(name)
 	k.object.Object["spec"] = map[string]any(spec)
 	from := time.Now()
 	c.must(c.api.Create(c.t.Context(), k.object))
-	k.noteChange(from, p)
+	k.noteChange(from, interval)
 	return k
 }
 
-// change calls apply, waits until the status follows, and notes that the Task has the ticks of p from then on.
-func (k *task) change(p phase, apply func()) {
+// change calls apply, waits until the status follows, and notes that the Task ticks at this interval from then on.
+func (k *task) change(interval time.Duration, apply func()) {
 	k.c.t.Helper()
 	from := time.Now()
 	apply()
 	k.await("has seen the change", func(s taskStatus) bool {
 		isStopped := s.Suspended || s.NextScheduleTime.IsZero()
-		return s.ObservedGeneration == k.object.GetGeneration() && isStopped == (p == noTicks)
+		return s.ObservedGeneration == k.object.GetGeneration() && isStopped == (interval == noTicks)
 	})
-	k.noteChange(from, p)
+	k.noteChange(from, interval)
 }
 
-func (k *task) noteChange(from time.Time, p phase) {
-	k.changes = append(k.changes, change{from: from, to: time.Now().Add(time.Second), phase: p}) // a second for the other replicas
+func (k *task) noteChange(from time.Time, interval time.Duration) {
+	k.changes = append(k.changes, change{from: from, to: time.Now().Add(time.Second), interval: interval}) // a second for the other replicas
 }
 
-func (k *task) edit(p phase, spec taskSpec) {
+func (k *task) edit(interval time.Duration, spec taskSpec) {
 	k.c.t.Helper()
 	patch, err := json.Marshal(map[string]taskSpec{"spec": spec})
 	k.c.must(err)
-	k.change(p, func() {
+	k.change(interval, func() {
 		k.c.must(k.c.api.Patch(k.c.t.Context(), k.object, client.RawPatch(types.MergePatchType, patch)))
 	})
+	_, k.changes[len(k.changes)-1].isNewOrigin = spec["schedule"]
 }
 
 // trigger waits until the run that it asks for is done.
@@ -111,15 +110,19 @@ func (k *task) delete() {
 	k.noteChange(from, noTicks)
 }
 
-// awaitForgotten waits until Redis has only the keys that keep the job's fences growing.
+// awaitForgotten waits until Redis has only the keys that keep the job's fences growing, and its tombstone.
 func (k *task) awaitForgotten() {
 	k.c.t.Helper()
 	eventually(k.c.t, "the keys of "+k.job+" are gone", func() bool {
 		keys, err := k.c.redis.Client().Keys(k.c.t.Context(), "{tasks/"+k.job+"}*").Result()
 		k.c.must(err)
-		return !slices.ContainsFunc(keys, func(key string) bool { return !strings.HasSuffix(key, ":fence") && !strings.HasSuffix(key, ":term") })
+		slices.Sort(keys)
+		return slices.EqualFunc(keys, []string{":fence", ":last-run", ":term"}, strings.HasSuffix) && len(k.history()) == 0
 	})
 }
+
+// since returns the time from which the first schedule counts.
+func (k *task) since() time.Time { return k.object.GetCreationTimestamp().Add(999 * time.Millisecond) }
 
 func (k *task) status() (s taskStatus) {
 	k.c.t.Helper()

@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ndyakov/go-redlock/cronjob"
+	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
 // shortLease lets a tick be taken over before the next one is due.
@@ -16,12 +19,12 @@ const shortLease = "--lease-duration=4s"
 func TestCronControllerCompletesEachDueTickOnce(t *testing.T) {
 	c := newCronCluster(t)
 	for range 3 {
-		c.start(shortLease)
+		c.start()
 	}
 	every := func(name string, workSeconds int) *task {
-		return c.create(name, 0, taskSpec{"schedule": phase(0).schedule(), "timeZone": "Asia/Kolkata", "workSeconds": workSeconds})
+		return c.create(name, tickEvery, taskSpec{"schedule": scheduleOf(tickEvery), "timeZone": "Asia/Kolkata", "workSeconds": workSeconds})
 	}
-	steady, edited, deleted, replaced := every("steady", 2), every("edited", 2), every("deleted", 2), every("replaced", 0)
+	steady, edited, deleted, replaced := every("steady", 2), every("edited", 2), every("deleted", 3), every("replaced", 0)
 	declared, ordered, broken := every("declared", 0), every("ordered", 0), every("broken", 0)
 	all := []*task{steady, edited, deleted, replaced, declared, ordered, broken}
 	for _, k := range all {
@@ -39,14 +42,15 @@ func TestCronControllerCompletesEachDueTickOnce(t *testing.T) {
 	killDuringARun(steady)
 	rollOut(steady)
 
-	declared.edit(0, taskSpec{"suspend": false})
-	ordered.change(0, func() { c.must(c.admin.Resume(t.Context(), ordered.job)) })
-	broken.edit(0, taskSpec{"schedule": phase(0).schedule()})
+	declared.edit(tickEvery, taskSpec{"suspend": false})
+	ordered.change(tickEvery, func() { c.must(c.admin.Resume(t.Context(), ordered.job)) })
+	broken.edit(tickEvery, taskSpec{"schedule": scheduleOf(tickEvery)})
 	resumed := time.Now()
 	all = []*task{steady, edited, deleted, replaced, declared, ordered, broken}
 	for _, k := range all {
+		interval := k.changes[len(k.changes)-1].interval
 		k.await("runs, and knows its next tick", func(s taskStatus) bool {
-			return s.LastScheduleTime.After(resumed) && s.NextScheduleTime.Sub(s.LastScheduleTime) == tickEvery && s.Problem == ""
+			return s.LastScheduleTime.After(resumed) && s.NextScheduleTime.Sub(s.LastScheduleTime) == interval && s.Problem == ""
 		})
 	}
 
@@ -56,16 +60,74 @@ func TestCronControllerCompletesEachDueTickOnce(t *testing.T) {
 	c.checkQuiet(all)
 	for _, k := range all {
 		k.judge()
+	}
+	for _, k := range []*task{steady, edited, deleted, ordered, broken} {
 		k.delete()
 		k.awaitForgotten()
 	}
 	c.checkLogs()
+
+	loseRedis(declared, replaced) // last, because the judge needs the history in Redis
+}
+
+// loseRedis lets Redis hang, and brings it back empty to one replica that remembers the jobs and two that do not. Both Tasks are
+// suspended, and have run before. Neither was triggered, because a new replica may repeat that run after the loss.
+func loseRedis(ticking, idle *task) {
+	c := ticking.c
+	ticking.edit(tickEvery, taskSpec{"suspend": false})
+	run := ticking.awaitDone(ticking.awaitBegin().tick)
+	known := ticking.await("has succeeded", func(s taskStatus) bool {
+		return !s.Active && !s.LastSuccessfulTime.Before(run.end.Truncate(time.Second))
+	})
+	knownIdle := idle.status()
+
+	c.redis.Stop()
+	away := ticking.await("names Redis", func(s taskStatus) bool { return strings.Contains(s.Problem, "Redis") })
+	if known.Problem = away.Problem; away != known {
+		c.t.Errorf("without Redis the status is %+v, want %+v", away, known)
+	}
+	version := ticking.object.GetResourceVersion()
+	created := time.Now()
+	late := c.create("late", tickEvery, taskSpec{"schedule": scheduleOf(tickEvery)})
+	for _, r := range c.alive() {
+		r.awaitJob(late.job)
+	}
+	if took := time.Since(created); took > tickEvery {
+		c.t.Errorf("without Redis a new Task reaches the Schedulers after %v", took)
+	}
+	time.Sleep(time.Until(created.Add(3 * time.Second)))
+	if s := ticking.status(); ticking.object.GetResourceVersion() != version {
+		c.t.Errorf("without Redis the status is written again: %+v", s)
+	}
+
+	for _, r := range c.alive()[1:] {
+		r.kill()
+	}
+	c.redis.RestartEmpty()
+	c.start()
+	c.start()
+	idle.edit(noTicks, taskSpec{"workSeconds": 1}) // the new generation shows that the status was written again
+	knownIdle.ObservedGeneration++
+	if s := idle.status(); s != knownIdle {
+		c.t.Errorf("with an empty Redis the status is %+v, want %+v", s, knownIdle)
+	}
+	ticking.await("runs again", func(s taskStatus) bool {
+		if s.LastScheduleTime.Before(known.LastScheduleTime) || s.LastSuccessfulTime.Before(known.LastSuccessfulTime) {
+			c.t.Fatalf("the status has gone back from %+v to %+v", known, s)
+		}
+		return s.LastSuccessfulTime.After(known.LastSuccessfulTime) && s.Problem == ""
+	})
+	late.await("has succeeded", func(s taskStatus) bool { return !s.LastSuccessfulTime.IsZero() })
+	ticking.checkOrder()
+	if again := ticking.awaitRun("follows the outage", func(r cronRun) bool { return r.fence > run.fence }); !again.tick.After(run.tick) {
+		c.t.Errorf("%v repeats a tick from before the outage", again)
+	}
 }
 
 func editDuringARun(k *task) {
 	run := k.awaitBegin()
 	k.await("is active", func(s taskStatus) bool { return s.Active })
-	k.edit(3, taskSpec{"schedule": phase(3).schedule(), "workSeconds": 1})
+	k.edit(editedEvery, taskSpec{"schedule": scheduleOf(editedEvery), "workSeconds": 1})
 	if done := k.awaitDone(run.tick); done.fence != run.fence || done.end.Sub(done.begin) < 2*time.Second {
 		k.c.t.Errorf("the edit has changed %v into %v", run, done)
 	}
@@ -80,7 +142,7 @@ func breakSpec(k *task) {
 		}
 	}
 	check(taskSpec{"timeZone": "Europe/Berlim"}, "spec.timeZone: unknown time zone Europe/Berlim")
-	check(taskSpec{"timeZone": "UTC", "schedule": "61 * * * *"}, "spec.schedule: end of range (61)")
+	check(taskSpec{"timeZone": "UTC", "schedule": "61 * * * *"}, `spec.schedule: cronjob: schedule "61 * * * *": in the minute`)
 }
 
 func triggerDuringARun(k *task) {
@@ -88,13 +150,30 @@ func triggerDuringARun(k *task) {
 	k.trigger()
 }
 
+// deleteDuringARunAndCreateAgain hides the deletion from one replica, which must end the job all the same.
 func deleteDuringARunAndCreateAgain(k *task) *task {
+	c := k.c
+	lagging, proxy := c.startBehindProxy()
+	lagging.awaitJob(k.job)
 	run := k.awaitBegin()
+	proxy.Hold(redistest.ToClient)
 	k.delete()
-	k.awaitDone(run.tick)
+	ended := k.awaitRun("ends", func(r cronRun) bool { return r.fence == run.fence && !(r.end.IsZero() && r.cutShort.IsZero()) })
+	if ended.cause != cronjob.ErrStopped.Error() {
+		c.t.Errorf("the deletion has not stopped %v: its cause is %q", ended, ended.cause)
+	}
 	k.awaitForgotten()
-	time.Sleep(time.Until(run.tick.Add(tickEvery + time.Second))) // a tick passes, which belongs to nobody
+	time.Sleep(time.Until(run.tick.Add(tickEvery + 2*time.Second))) // a tick passes, which belongs to nobody
+	if runs := k.runs(); runs[len(runs)-1].fence != run.fence {
+		c.t.Errorf("%s goes on after its deletion: %v", k.job, runs)
+	}
+	if !strings.Contains(lagging.output(), "another replica has forgotten the job") {
+		c.t.Errorf("replica %d has not learnt of the deletion from Redis", lagging.Pid())
+	}
+	k.awaitForgotten()
 	k.checkTicks(k.runs())
+	proxy.Release(redistest.ToClient)
+	lagging.terminate()
 	return startWithoutAPast(k.createAgain())
 }
 
@@ -115,7 +194,7 @@ func replaceAtOnce(k *task) *task {
 
 // createAgain creates a Task with the name of k. It is suspended, so that no run of its own hides a past.
 func (k *task) createAgain() *task {
-	return k.c.create(k.object.GetName(), noTicks, taskSpec{"schedule": phase(0).schedule(), "suspend": true})
+	return k.c.create(k.object.GetName(), noTicks, taskSpec{"schedule": scheduleOf(tickEvery), "suspend": true})
 }
 
 func startWithoutAPast(k *task) *task {
@@ -124,14 +203,14 @@ func startWithoutAPast(k *task) *task {
 		c.t.Errorf("the new %s has the status %+v", k.job, s)
 	}
 	eventually(c.t, "Redis shows no runs of the former "+k.job, func() bool { return len(k.history()) == 0 })
-	k.edit(0, taskSpec{"suspend": false})
+	k.edit(tickEvery, taskSpec{"suspend": false})
 	return k
 }
 
 func killDuringARun(k *task) {
 	run := k.awaitBegin()
 	run.by.kill()
-	k.c.start(shortLease)
+	k.c.start()
 	if done := k.awaitDone(run.tick); done.by == run.by {
 		k.c.t.Errorf("the kill came too late for %v", done)
 	}
@@ -145,9 +224,9 @@ func rollOut(k *task) {
 	if done := k.awaitDone(run.tick); done.fence != run.fence {
 		k.c.t.Errorf("SIGTERM has interrupted %v", run)
 	}
-	k.c.start(shortLease)
+	k.c.start()
 	for _, r := range slices.DeleteFunc(old, (*cronReplica).hasExited) {
-		k.c.start(shortLease)
+		k.c.start()
 		r.terminate()
 	}
 }
