@@ -309,3 +309,29 @@ func TestSuspensionOutlivesALossOfDataAndTheReplicaThatRemembersIt(t *testing.T)
 		})
 	}
 }
+
+func TestLossOfDataKeepsATriggerOnlyIfItWaits(t *testing.T) {
+	for waits, want := range map[bool][]time.Duration{false: {10}, true: {10, 15}} {
+		t.Run(fmt.Sprint("waits=", waits), func(t *testing.T) {
+			inBothModes(t, func(t *testing.T, w *world) {
+				w.config.Volatile = true
+				job := w.job(hourly, 0)
+				r := w.start(0, job)
+				w.sleepUntil(10 * time.Minute)
+				w.must(r.scheduler.Trigger)
+				w.sleepUntil(15*time.Minute - 5*time.Second)
+				if waits {
+					w.restartRedis((*miniredis.Miniredis).FlushAll, r) // for its lock delay
+					w.sleepUntil(15 * time.Minute)
+					w.must(r.scheduler.Trigger)
+				}
+				w.restartRedis((*miniredis.Miniredis).FlushAll, r)
+				time.Sleep(15 * time.Second)
+				r.crash()
+				w.start(0, job)
+				w.sleepUntil(20 * time.Minute)
+				w.wantRuns(time.Minute, want...)
+			})
+		})
+	}
+}

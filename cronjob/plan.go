@@ -156,13 +156,16 @@ func (p *plan) chooseRun(f facts, l *ledger, job *version) {
 func (p *plan) publish(f facts, shown runs.LastRun, requests runs.Control, now time.Time) {
 	stored := f.stored()
 	kept := stored.Requests()
-	p.requests, p.requests.Preview = requests, nil
+	p.requests = runs.Control{Suspension: requests.Suspension}
+	if shown.Awaits(requests) { // one that has had its run would get another from a replica that does not remember that
+		p.requests.TriggeredAt = requests.TriggeredAt
+	}
 	isStoredInRun := f.isRunning && p.mustStore
 	if f.obstacle.Reason == runs.ReasonLockDelay || f.record.Outcome == runs.Running && !isStoredInRun {
 		p.requests.Preview = stored.PreviewOf(shown, now)
 	}
 	hasLostSuspension := requests.Suspension.IsOn != kept.Suspension.IsOn && requests.Suspension.ChangedAt.After(kept.Suspension.ChangedAt)
-	hasLostTrigger := shown.Awaits(requests) && requests.TriggeredAt.After(kept.TriggeredAt)
+	hasLostTrigger := p.requests.TriggeredAt.After(kept.TriggeredAt)
 	p.mustPublish = f.mayRequest && (p.requests.Preview != nil || hasLostSuspension || hasLostTrigger)
 }
 

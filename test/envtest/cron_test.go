@@ -61,17 +61,17 @@ func TestCronControllerCompletesEachDueTickOnce(t *testing.T) {
 	for _, k := range all {
 		k.judge()
 	}
-	for _, k := range []*task{steady, edited, deleted, ordered, broken} {
+	for _, k := range []*task{replaced, edited, deleted, ordered, broken} {
 		k.delete()
 		k.awaitForgotten()
 	}
 	c.checkLogs()
 
-	loseRedis(declared, replaced) // last, because the judge needs the history in Redis
+	loseRedis(steady, declared) // last, because the judge needs the history in Redis
 }
 
 // loseRedis lets Redis hang, and brings it back empty to one replica that remembers the jobs and two that do not. Both Tasks are
-// suspended, and have run before. Neither was triggered, because a new replica may repeat that run after the loss.
+// suspended, and have run before.
 func loseRedis(ticking, idle *task) {
 	c := ticking.c
 	ticking.edit(tickEvery, taskSpec{"suspend": false})
