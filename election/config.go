@@ -90,6 +90,10 @@ type Config struct {
 	// than a LeaseDuration is logged.
 	StopTimeout time.Duration
 
+	// ProofOfDeath ends the term of a leader that has crashed as soon as the kubelet has started its container again, instead of after
+	// the LeaseDuration. Set it only if all work of a term ends with the container. Outside a Pod it has no effect. See docs/crashes.md.
+	ProofOfDeath bool
+
 	// Logger receives changes of leader and problems (level 0), and details (level 1), with the keys "lease" and
 	// "identity". Defaults to no logs.
 	Logger logr.Logger

@@ -54,7 +54,7 @@ func New(cfg Config) (*Elector, error) {
 	c, err := candidate.New(candidate.Config{
 		Manager: cfg.Manager, Namespace: cfg.Namespace, Name: cfg.Name, Identity: cfg.Identity, Advertise: cfg.Advertise,
 		QuorumFencing: cfg.QuorumFencing, FenceFloor: cfg.FenceFloor,
-		Priority: cfg.Priority, CanWork: cfg.CanWork,
+		Priority: cfg.Priority, CanWork: cfg.CanWork, ProofOfDeath: cfg.ProofOfDeath,
 		HealthCheck: cfg.HealthCheck, FailureThreshold: cfg.FailureThreshold, RetryPeriod: cfg.RetryPeriod, StopTimeout: cfg.StopTimeout,
 		Logger: cfg.Logger.WithValues("lease", klog.KRef(cfg.Namespace, cfg.Name)),
 	})

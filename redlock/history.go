@@ -29,6 +29,7 @@ const (
 	EndOutranked   EndReason = "outranked"      // it stepped down for a candidate with a higher priority
 	EndUnable      EndReason = "unable to work" // it stepped down for a candidate that can work
 	EndExpired     EndReason = "expired"        // it was not renewed: its holder died, was paused, or could not reach Redis
+	EndCrashed     EndReason = "crashed"        // its process died, and the next one in its container has ended the term
 	EndGone        EndReason = "gone"           // it was deleted, or Redis lost it
 )
 

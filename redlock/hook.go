@@ -23,7 +23,10 @@ func init() {
 			h, held, err := w.holder(ctx, ttl, x)
 			return h, held, x.result(), err
 		},
-		Release:   func(ctx context.Context, l *Lock, e wire.Ending) error { return l.unlock(ctx, &e) },
+		Release: func(ctx context.Context, l *Lock, e wire.Ending) error { return l.unlock(ctx, &e) },
+		ReleaseFor: func(ctx context.Context, w *Witness, ttl time.Duration, r wire.Request, dead Holder) error {
+			return w.releaseFor(ctx, ttl, r, dead)
+		},
 		Floor:     func(w *Witness) uint64 { return max(w.memory.Highest(), w.m.clockFloor()) },
 		Subscribe: func(w *Witness, wake func()) hook.Subscription { return w.m.subscribe(w.key, wake) },
 		RefusesUser: func(err error) bool {
@@ -56,7 +59,9 @@ func (x *exchange) request() wire.Request {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	r := x.asked
-	r.KeepsTimer = r.Copy != nil && !r.Copy.IsProof && (x.skippedUntil.IsZero() || time.Now().Before(x.skippedUntil))
+	if r.Copy != nil {
+		r.KeepsTimer = !r.Copy.IsProof && (x.skippedUntil.IsZero() || time.Now().Before(x.skippedUntil))
+	}
 	return r
 }
 

@@ -75,6 +75,11 @@ type Config struct {
 	// Priority and CanWork have no effect with AndLease, or without an address of Redis.
 	CanWork func(context.Context) error
 
+	// NoProofOfDeath makes the next leader wait for the LeaseDuration after a crash. By default the term of a leader that has crashed
+	// ends as soon as the kubelet has started its container again. Set it if work of a term can outlive the container. See
+	// docs/crashes.md.
+	NoProofOfDeath bool
+
 	// FlagName is the name of the flag for the address, and the beginning of the others. Default: leader-elect-redis.
 	FlagName string
 
@@ -90,10 +95,20 @@ func (c *Config) BindFlags(flags *flag.FlagSet) {
 	flags.BoolVar(&c.OrLease, name+"-or-lease", c.OrLease, "elect with the Kubernetes Lease, and use Redis for fast handovers and outages of the API server")
 	flags.BoolVar(&c.AndLease, name+"-and-lease", c.AndLease, "lead only with the Kubernetes Lease as well, during a migration")
 	flags.StringVar(&c.Name, name+"-name", c.Name, "`name` of the election in Redis; give each cluster its own (default: that of the Lease)")
+	flags.BoolFunc(name+"-proof-of-death", "end the term of a crashed leader as soon as its container starts again (default true)", c.setProofOfDeath)
 	flags.Func(name+"-priority", "`number` that prefers this replica: the highest one leads; or set REDLOCK_PRIORITY", func(value string) error {
 		c.hasPriorityFlag = true
 		return c.setPriority("--"+name+"-priority", value)
 	})
+}
+
+func (c *Config) setProofOfDeath(value string) error {
+	isOn, err := strconv.ParseBool(value)
+	if err != nil {
+		return errors.New("give true or false")
+	}
+	c.NoProofOfDeath = !isOn
+	return nil
 }
 
 func (c *Config) readEnvironment() error {

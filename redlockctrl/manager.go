@@ -127,7 +127,7 @@ func (m *Manager) lockConfig(c Config, o manager.Options, logger logr.Logger) re
 		Manager: m.Redis.Manager, Namespace: o.LeaderElectionNamespace, Name: cmp.Or(c.Name, o.LeaderElectionID),
 		Identity: c.Identity, Advertise: c.Advertise, Logger: logger,
 		LeaseDuration: *o.LeaseDuration, RetryPeriod: *o.RetryPeriod, MaxAPIOutage: c.MaxAPIOutage,
-		QuorumFencing: true, FenceFloor: c.FenceFloor, FastHandover: true, EventRecorder: m.events,
+		QuorumFencing: true, FenceFloor: c.FenceFloor, FastHandover: true, EventRecorder: m.events, ProofOfDeath: !c.NoProofOfDeath,
 		HealthCheck: c.HealthCheck, FailureThreshold: c.FailureThreshold, StopTimeout: c.StopTimeout,
 	}
 	switch {

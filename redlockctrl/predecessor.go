@@ -19,6 +19,8 @@ type predecessor struct {
 	released prometheus.Gauge
 }
 
+var losses = []redlock.EndReason{redlock.EndExpired, redlock.EndGone, redlock.EndCrashed}
+
 func (p predecessor) Start(ctx context.Context) error {
 	if epoch := candidate.From(ctx).ReleasedEpoch; epoch > 0 { // Redis may have missed that release
 		p.released.Set(float64(epoch))
@@ -34,7 +36,7 @@ func (p predecessor) Start(ctx context.Context) error {
 	if own < 1 {
 		return nil
 	}
-	if last := terms[own-1]; last.Reason != redlock.EndExpired && last.Reason != redlock.EndGone {
+	if last := terms[own-1]; !slices.Contains(losses, last.Reason) {
 		p.released.Set(float64(last.Epoch))
 	}
 	return nil

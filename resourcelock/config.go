@@ -71,6 +71,10 @@ type Config struct {
 	// liveness probe ends the process. By default there is no limit, and more than a LeaseDuration is logged.
 	StopTimeout time.Duration
 
+	// ProofOfDeath ends the term of a leader that has crashed as soon as the kubelet has started its container again, instead of after
+	// the LeaseDuration. Set it only if all work of a term ends with the container. Outside a Pod it has no effect. See docs/crashes.md.
+	ProofOfDeath bool
+
 	// OrLease elects with this Kubernetes Lease, and uses Redis to make it better. The leader lives through an outage of the API server,
 	// and a follower takes over within milliseconds of a release. Without Redis the election is that of a plain Lease. It may share an
 	// election with client-go's LeaseLock and with AndLease, but not with Redis alone. See docs/or-lease.md. Optional.
@@ -100,7 +104,7 @@ func New(cfg Config) (*Lock, error) {
 		Manager: cfg.Manager, Namespace: cfg.Namespace, Name: cfg.Name, Identity: cfg.Identity, Advertise: cfg.Advertise,
 		QuorumFencing: cfg.QuorumFencing, FenceFloor: cfg.FenceFloor, Priority: cfg.Priority, CanWork: cfg.CanWork,
 		HealthCheck: cfg.HealthCheck, FailureThreshold: cfg.FailureThreshold, RetryPeriod: retryPeriod, StopTimeout: cfg.StopTimeout,
-		Logger: cfg.Logger.WithValues("lease", cfg.Namespace+"/"+cfg.Name),
+		ProofOfDeath: cfg.ProofOfDeath, Logger: cfg.Logger.WithValues("lease", cfg.Namespace+"/"+cfg.Name),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("resourcelock: Config.%w", err)

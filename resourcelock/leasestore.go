@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -47,6 +48,8 @@ type leaseStore struct {
 	epoch    uint64                // the highest that the Lease has had
 	leader   candidate.Holder      // the last that the Lease has named
 	began    time.Time             // in the writes that have failed, but may have been executed; zero without any
+
+	crashEndedAt time.Time // when this candidate has released the Lease of a crashed leader
 }
 
 // newLeaseStore returns the store for the Lease in this field of the Config.
@@ -140,6 +143,9 @@ func (s *leaseStore) readLease(ctx context.Context) error {
 		s.follower.NoteFailure()
 		object, err = s.client.Read(ctx, s.longestWait())
 	}
+	if err == nil {
+		object = s.endCrashedTerm(ctx, object)
+	}
 	s.passTime()
 	if err != nil {
 		s.follower.NoteFailure()
@@ -147,6 +153,34 @@ func (s *leaseStore) readLease(ctx context.Context) error {
 	}
 	s.noteLease(object)
 	return nil
+}
+
+// endCrashedTerm releases the Lease if an earlier instance of this container holds it. It returns the Lease as it is then.
+func (s *leaseStore) endCrashedTerm(ctx context.Context, object *coordinationv1.Lease) *coordinationv1.Lease {
+	if object == nil || kubelease.Holder(object) == "" {
+		return object
+	}
+	dead := metadataOf(object)
+	dead.Instance, dead.LeaseDurationSeconds = kubelease.Instance(object), int(math.Ceil(s.longestWait().Seconds()))
+	if !s.candidate.HasProofAgainst(dead) {
+		return object
+	}
+	s.candidate.NoteCrash(dead)
+	released, err := s.client.ReleaseFor(ctx, object, s.longestWait())
+	if err != nil { // the next read tries again
+		s.info("The Kubernetes Lease of the crashed leader could not be released", "reason", err.Error())
+		return object
+	}
+	s.leader, s.crashEndedAt = candidate.Holder{Metadata: metadataOf(object)}, time.Now()
+	return released
+}
+
+func metadataOf(object *coordinationv1.Lease) candidate.Metadata {
+	record := rl.LeaseSpecToLeaderElectionRecord(&object.Spec)
+	return candidate.Metadata{
+		HolderIdentity: record.HolderIdentity, LeaseDurationSeconds: record.LeaseDurationSeconds,
+		AcquireTime: record.AcquireTime.Truncate(time.Second), LeaderTransitions: record.LeaderTransitions,
+	}
 }
 
 func (s *leaseStore) passTime() {
@@ -161,19 +195,15 @@ func (s *leaseStore) noteLease(object *coordinationv1.Lease) {
 		return
 	}
 	lease := kubelease.Describe(object, s.longestWait(), s.candidate.HasEpochs())
-	record := rl.LeaseSpecToLeaderElectionRecord(&object.Spec)
 	switch {
 	case s.client.Names(object, s.began): // the answer to its own write was lost
 		lease.IsHeld = false
 	case lease.IsHeld:
 		s.began = time.Time{}
-		s.leader = candidate.Holder{Metadata: candidate.Metadata{
-			HolderIdentity: record.HolderIdentity, LeaseDurationSeconds: record.LeaseDurationSeconds,
-			AcquireTime: record.AcquireTime.Truncate(time.Second), LeaderTransitions: record.LeaderTransitions,
-		}}
+		s.leader = candidate.Holder{Metadata: metadataOf(object)}
 		s.candidate.Observe(s.leader)
 	default:
-		s.leader.LeaderTransitions = record.LeaderTransitions
+		s.leader.LeaderTransitions = metadataOf(object).LeaderTransitions
 	}
 	s.epoch = max(s.epoch, kubelease.Epoch(object))
 	s.follower.NoteLease(lease)
@@ -184,12 +214,12 @@ func (s *leaseStore) awaitChange(ctx context.Context, w *redlock.Watch, o *obser
 	return w.Wait(ctx, o.readAgainIn)
 }
 
-// take writes the claim over the Lease of the last read, and sets its Began. The caller has the turn.
+// take writes the claim over the Lease of the last read, and sets its Began and Instance. The caller has the turn.
 func (s *leaseStore) take(ctx context.Context, claim *kubelease.Claim) (*kubelease.Holding, boottime.Instant, error) {
 	if s.began.IsZero() {
 		s.began = time.Now()
 	}
-	claim.Began = s.began
+	claim.Began, claim.Instance = s.began, s.candidate.Instance()
 	holding, sent, err := s.client.Take(ctx, s.object, *claim)
 	s.follower.NoteFailure() // whatever the result, the last read is out of date
 	if err == nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kubelease"
 	"github.com/ndyakov/go-redlock/internal/pair"
@@ -88,10 +89,14 @@ func (s *orLeaseStore) explainWait() error {
 // redisTimeout bounds a read of Redis. A slow Redis must not delay the next read of the Lease, unless a proof may save a long wait.
 func (s *orLeaseStore) redisTimeout() time.Duration {
 	lease := s.follower.Lease
-	if lease.NeedsRedis && s.follower.IsExpired() || lease.Server != "" && s.follower.Unchanged > 2*s.retryPeriod {
+	switch {
+	case lease.NeedsRedis && s.follower.IsExpired() || lease.Server != "" && s.follower.Unchanged > 2*s.retryPeriod:
 		return callTimeout(s.longestWait())
+	case !lease.IsHeld && time.Since(s.crashEndedAt) < s.retryPeriod: // nobody leads, and the next leader needs no Redis
+		return s.candidate.HeadStart()
+	default:
+		return s.retryPeriod / 2
 	}
-	return s.retryPeriod / 2
 }
 
 // delayDuration is that of a lock delay that this candidate begins.
@@ -189,6 +194,9 @@ func (s *orLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) (
 		return nil, err
 	}
 	defer leave()
+	if wait := s.candidate.HeadStart(); wait > 0 && s.redisErr == nil { // without Redis nobody has heard of the release
+		backoff.Sleep(ctx, wait)
+	}
 	if s.passTime(); s.follower.Next() != pair.Take {
 		return nil, errors.New("the last read has not found the Kubernetes Lease free")
 	}
@@ -203,7 +211,7 @@ func (s *orLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) (
 		return nil, err
 	}
 	won := s.candidate.NewTerm(attempt, claim.Epoch, claim.Began, s.sighting.Reserved)
-	if s.object != nil && kubelease.Holder(s.object) == "" {
+	if kubelease.WasReleased(s.object) {
 		won.ReleasedEpoch = s.epoch
 	}
 	s.epoch, s.freeSince = claim.Epoch, time.Time{}

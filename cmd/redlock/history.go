@@ -31,6 +31,7 @@ func newHistoryCommand(g *globals) *cobra.Command {
   outranked       it stepped down for a candidate with a higher priority
   unable to work  it stepped down for a candidate that can work
   unhealthy       its health check failed, or the program beside a sidecar was gone
+  crashed         its container has started again, and has ended the term
   expired         it died, was paused, or could not reach Redis
   gone            the lease was deleted, or Redis lost it
   exit code 7     the command of redlock run ended by itself

@@ -48,6 +48,7 @@ const defaultWithin = 30 * time.Second
 
 type runOptions struct {
 	once, noWait  bool
+	proofOfDeath  bool
 	within, wait  time.Duration
 	identity      string
 	priority      priority
@@ -112,6 +113,7 @@ func newRunCommand(g *globals) *cobra.Command {
 	f.DurationVar(&o.leaseDuration, "lease-duration", candidate.DefaultLeaseDuration, "time until another machine takes over from one that has died")
 	f.Var(&o.priority, "priority", priorityUsage)
 	f.StringVar(&o.healthURL, "health-url", "", healthUsage)
+	f.BoolVar(&o.proofOfDeath, "proof-of-death", false, "in a Pod: after a crash, end the term of this container's last start at once")
 	f.DurationVar(&o.grace, "grace", 30*time.Second, "time from SIGTERM to SIGKILL when the leader steps down")
 	return cmd
 }

@@ -88,6 +88,7 @@ func run(ctx context.Context, g *globals, o runOptions, name string, args []stri
 		Priority:        int(o.priority),
 		HealthCheck:     check,
 		QuorumFencing:   true,
+		ProofOfDeath:    r.proofOfDeath,
 		Logger:          g.log,
 		Callbacks: leaderelection.LeaderCallbacks{
 			OnStartedLeading: func(term context.Context) { r.lead(ctx, term) },

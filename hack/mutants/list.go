@@ -1,5 +1,7 @@
 package main
 
+import "slices"
+
 // mutants are the broken variants of the library. Each breaks one rule of exclusion or of the order of epochs.
 var mutants = append([]mutant{
 	// Exclusion: who acquires.
@@ -321,4 +323,4 @@ var mutants = append([]mutant{
 	{"a proposed fence counts as agreed although a node knows a higher one", "redlock.TestTokenOfTheSecondRoundReplacesTheFirst", "redlock/agree.go", []string{
 		"	agreed := t.fence == a.floor\n",
 		"	agreed := true\n"}},
-}, orLeaseMutants...)
+}, slices.Concat(orLeaseMutants, crashMutants)...)

@@ -42,6 +42,9 @@ type Timeout struct {
 // Acquire makes one attempt to acquire the lease. If IsContended is true of the error, somebody else has it, or may still have it.
 // While the lease is free and a better candidate waits for it, Acquire waits too, for less than two RetryPeriods.
 func (c *Candidate) Acquire(ctx context.Context, a Attempt) (*Term, error) {
+	if wait := c.HeadStart(); wait > 0 && !a.HasYielded && !backoff.Sleep(ctx, wait) {
+		return nil, ctx.Err()
+	}
 	var since time.Time // the first refusal because of a better rank
 	for hasYielded, pause := a.HasYielded, time.Millisecond; ; pause = min(2*pause, c.cfg.RetryPeriod/4) {
 		t, better, err := c.attempt(ctx, &a, hasYielded)
@@ -60,7 +63,7 @@ func (c *Candidate) Acquire(ctx context.Context, a Attempt) (*Term, error) {
 
 // attempt returns a term, or an error and the number of better ranks that have refused it.
 func (c *Candidate) attempt(ctx context.Context, a *Attempt, hasYielded bool) (_ *Term, better int, _ error) {
-	t := c.newTerm(a, time.Now())
+	t := c.newTerm(a, time.Now(), false)
 	options := []redlock.LockOption{redlock.WithMetadata(t.FirstMetadata())}
 	if c.cfg.FenceFloor != nil || a.Floor > 0 && c.HasEpochs() {
 		options = append(options, redlock.WithFenceFloor(c.floor(a.Floor, cmp.Or(a.FloorTimeout, Timeout{a.LeaseDuration, "the TTL of the lease"}))))
@@ -71,7 +74,8 @@ func (c *Candidate) attempt(ctx context.Context, a *Attempt, hasYielded bool) (_
 	if a.AwaitDelay {
 		try = t.Lock.TryLockAfterDelay
 	}
-	result, err := leases.Acquire(ctx, t.Lock, try, wire.Request{Rank: t.metadata.score(), HasRank: !c.isJob, HasYielded: hasYielded})
+	request := wire.Request{Rank: t.metadata.score(), HasRank: !c.isJob && !c.isHoldingBack(), HasYielded: hasYielded}
+	result, err := leases.Acquire(ctx, t.Lock, try, request)
 	c.noteAttempt(t, err)
 	if err != nil {
 		return nil, result.Better, err
@@ -80,12 +84,14 @@ func (c *Candidate) attempt(ctx context.Context, a *Attempt, hasYielded bool) (_
 	return t, 0, nil
 }
 
-func (c *Candidate) newTerm(a *Attempt, began time.Time) *Term {
+func (c *Candidate) newTerm(a *Attempt, began time.Time, isCopy bool) *Term {
 	t := &Term{Election: c.Election, candidate: c, leaseDuration: a.LeaseDuration, began: began, published: make(chan Metadata, 1)}
 	t.metadata = *cmp.Or(a.Metadata, &Metadata{HolderIdentity: c.Identity, LeaderTransitions: c.lastTransitions() + 1})
 	t.metadata.LeaseDurationSeconds = int(math.Ceil(a.LeaseDuration.Seconds()))
 	t.metadata.AcquireTime = began.Truncate(time.Second) // as others read it
 	t.metadata.Advertised, t.metadata.Rank, t.metadata.Ranked = c.cfg.Advertise, c.Rank(), !c.isJob
+	t.metadata.Instance = c.Instance()
+	t.metadata.IsCopy = isCopy && t.metadata.Instance.ID != ""
 	t.published <- t.metadata
 	return t
 }

@@ -41,6 +41,7 @@ type Config struct {
 	FailureThreshold int
 	RetryPeriod      time.Duration // of the checks, and the unit of all waits for ranks
 	StopTimeout      time.Duration
+	ProofOfDeath     bool
 
 	NoHistory bool
 	Logger    logr.Logger
@@ -64,7 +65,8 @@ type Candidate struct {
 
 	cfg        Config
 	isJob      bool
-	counterKey string // "" without epochs
+	counterKey string   // "" without epochs
+	instance   Instance // unknown without ProofOfDeath
 	witness    *redlock.Witness
 	ability    *health.Monitor      // nil without CanWork
 	latest     atomic.Pointer[Term] // whose work has begun
@@ -72,6 +74,7 @@ type Candidate struct {
 	mu        sync.Mutex
 	observed  observations
 	challenge challenge
+	crashes   crashes
 }
 
 // New returns a candidate of an election. It does no I/O. An error begins with the name of a field.
@@ -96,6 +99,9 @@ func newCandidate(cfg Config, isJob bool) *Candidate {
 		c.counterKey = c.Keys.Fence
 	} else if cfg.hasEpochs() {
 		c.counterKey = c.Keys.Epoch
+	}
+	if cfg.ProofOfDeath {
+		c.instance = ParseInstance(MountInfo(cfg.Manager))
 	}
 	c.witness = cfg.Manager.NewWitness(c.Keys.Lease, c.counterKey, cfg.Logger)
 	c.Health = health.New(health.Config{Check: cfg.HealthCheck, Period: cfg.RetryPeriod, Threshold: cfg.FailureThreshold, Logger: cfg.Logger})

@@ -41,9 +41,7 @@ func (c *Candidate) Contend(ctx context.Context, leaseDuration time.Duration) (H
 // Sight reads the lease, and makes the rank of this candidate known. wire.Request explains isSecondary.
 func (c *Candidate) Sight(ctx context.Context, leaseDuration time.Duration, isSecondary bool) (Sighting, error) {
 	request := wire.Request{Rank: c.Rank().score(), HasRank: true, Identity: c.Identity, IsSecondary: isSecondary}
-	stored, held, result, err := leases.Read(ctx, c.witness, leaseDuration, request)
-	h, err := decode(stored, held, err)
-	return Sighting{h, result}, err
+	return c.read(ctx, leaseDuration, request)
 }
 
 // Challenge asks a leader that has been worse for a while to step down. Call it after each read.
@@ -54,6 +52,8 @@ func (c *Candidate) Challenge(ctx context.Context, s Sighting, leaseDuration tim
 	wait := leaseDuration
 	if h.Unable && !own.Unable {
 		wait = unableChecks * c.cfg.RetryPeriod
+	} else if c.isHoldingBack() {
+		isBetter = false
 	}
 	wait += time.Duration(s.Better) * 2 * c.cfg.RetryPeriod // the best follower asks first
 	if c.isChallengeDue(h, isBetter, wait) && !s.Requested {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/internal/hook"
+	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -26,7 +27,8 @@ func Read(ctx context.Context, m *redlock.Manager, keys Keys) (Holder, error) {
 
 // Read returns who holds the lease. If Redis has lost data, it begins a lock delay of this duration.
 func (c *Candidate) Read(ctx context.Context, leaseDuration time.Duration) (Holder, error) {
-	return decode(c.witness.Holder(ctx, leaseDuration))
+	s, err := c.read(ctx, leaseDuration, wire.Request{})
+	return s.Holder, err
 }
 
 // NoteTerm tells c of a term that it has not observed, and whose epoch is atMost or lower, so that it notices if Redis forgets it.
@@ -99,7 +101,9 @@ func Watch(m *redlock.Manager, keys Keys, period time.Duration) *redlock.Watch {
 }
 
 // Subscribe calls wake when the lease has been released, or may have been. wake must not block.
-func (c *Candidate) Subscribe(wake func()) hook.Subscription { return leases.Subscribe(c.witness, wake) }
+func (c *Candidate) Subscribe(wake func()) hook.Subscription {
+	return leases.Subscribe(c.witness, wake)
+}
 
 // RetryAfter returns a random time from two thirds of period to all of it, so that candidates that began together drift apart.
 func RetryAfter(period time.Duration) time.Duration { return backoff.Jittered(beforeJitter(period)) }

@@ -33,7 +33,7 @@ func (c *Candidate) NextEpoch(ctx context.Context, a Attempt) (uint64, error) {
 
 // NewTerm returns a term that the other store has decided. The caller must set its Lease.
 func (c *Candidate) NewTerm(a Attempt, epoch uint64, began time.Time, wasReserved bool) *Term {
-	t := c.newTerm(&a, began)
+	t := c.newTerm(&a, began, true)
 	t.Epoch, t.pinned = epoch, c.endChallenge(wasReserved)
 	return t
 }
@@ -49,6 +49,9 @@ func (t *Term) FirstMetadata() string { return t.metadata.encode() }
 
 // Copy stores t in Redis, with this metadata. If IsContended is true of the error, Redis has another term.
 func (t *Term) Copy(ctx context.Context, metadata string) (*Copy, error) {
+	if err := t.candidate.endCrashedTerm(ctx, t.leaseDuration, true); err != nil { // Redis may have been away when this term began
+		return nil, err
+	}
 	request := wire.Request{Rank: t.rank().score(), HasRank: true, IsSecondary: true, Copy: &wire.Copy{Epoch: t.Epoch, Began: t.began}}
 	return t.candidate.copy(ctx, t.leaseDuration, metadata, request)
 }

@@ -20,6 +20,9 @@ type Leases[Lock, Witness, Holder any] struct {
 	// Release is Lock.Unlock.
 	Release func(ctx context.Context, l Lock, e wire.Ending) error
 
+	// ReleaseFor releases the lease of a holder that a Read has shown, and that is dead for certain. It touches no other term.
+	ReleaseFor func(ctx context.Context, w Witness, ttl time.Duration, r wire.Request, dead Holder) error
+
 	// Floor returns the number that the next fencing token must exceed, by what w has seen, and by the clock with Config.Volatile.
 	Floor func(w Witness) uint64
 

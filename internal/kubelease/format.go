@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/pair"
 )
 
@@ -34,11 +35,24 @@ type termNote struct {
 	LeaseDurationSeconds int32  `json:"leaseDurationSeconds,omitempty"`
 }
 
+func readNote(object *coordinationv1.Lease) (note termNote) {
+	if json.Unmarshal([]byte(object.Annotations[TermAnnotation]), &note) != nil {
+		return termNote{}
+	}
+	return note
+}
+
+// isCurrent reports whether the last write of the Lease was that of a leader with OrLease.
+func (n termNote) isCurrent(object *coordinationv1.Lease) bool {
+	return !n.RenewTime.IsZero() && n.RenewTime.Equal(object.Spec.RenewTime)
+}
+
 // Claim is what a candidate writes.
 type Claim struct {
 	Began         time.Time // tells its term from another one with the same identity
 	Epoch         uint64    // is stored if it is higher than that on the Lease
 	LeaseDuration time.Duration
+	Instance      candidate.Instance
 
 	IsOrLease bool
 	Server    string        // that has the copy of the term; "" for no mark
@@ -65,10 +79,7 @@ func (c *Client) Names(object *coordinationv1.Lease, began time.Time) bool {
 // Describe returns what a follower decides by. ownDuration is the follower's LeaseDuration.
 func Describe(object *coordinationv1.Lease, ownDuration time.Duration, hasEpochs bool) pair.Lease {
 	spec, stated := object.Spec, ptr.Deref(object.Spec.LeaseDurationSeconds, 0)
-	var note termNote
-	if json.Unmarshal([]byte(object.Annotations[TermAnnotation]), &note) != nil {
-		note = termNote{}
-	}
+	note := readNote(object)
 	l := pair.Lease{
 		Version:  fmt.Sprint(spec.String(), note.Redis), // a new label is no sign of life
 		IsHeld:   Holder(object) != "",
@@ -76,7 +87,7 @@ func Describe(object *coordinationv1.Lease, ownDuration time.Duration, hasEpochs
 		Duration: time.Duration(stated) * time.Second,
 	}
 	l.LeaseDuration = max(l.Duration, ownDuration)
-	switch isCurrent := !note.RenewTime.IsZero() && note.RenewTime.Equal(spec.RenewTime); {
+	switch isCurrent := note.isCurrent(object); {
 	case isCurrent && note.Redis != "" && note.LeaseDurationSeconds > 0:
 		l.Server, l.LeaseDuration = note.Redis, time.Duration(note.LeaseDurationSeconds)*time.Second
 	case isCurrent:
@@ -116,6 +127,7 @@ func (c *Client) held(over *coordinationv1.Lease, claim Claim) *coordinationv1.L
 	if claim.IsOrLease {
 		addNote(next, claim)
 	}
+	setInstance(next, claim.Instance)
 	return next
 }
 
@@ -124,16 +136,20 @@ func addNote(object *coordinationv1.Lease, claim Claim) {
 	if claim.Server != "" {
 		note.Redis, note.LeaseDurationSeconds = claim.Server, seconds(claim.LeaseDuration)
 	}
+	annotate(object, TermAnnotation, note)
+}
+
+func annotate[Note termNote | instanceNote](object *coordinationv1.Lease, key string, note Note) {
 	text, err := json.Marshal(note)
 	if err != nil {
 		panic(err) // strings, numbers and times can always be encoded
 	}
-	metav1.SetMetaDataAnnotation(&object.ObjectMeta, TermAnnotation, string(text))
+	metav1.SetMetaDataAnnotation(&object.ObjectMeta, key, string(text))
 }
 
 // released returns the Lease that replaces over when its term is released.
 func (c *Client) released(over *coordinationv1.Lease, claim Claim) *coordinationv1.Lease {
-	claim.Server, claim.Stated = "", time.Second
+	claim.Server, claim.Stated, claim.Instance = "", time.Second, candidate.Instance{}
 	next := c.held(over, claim)
 	next.Spec.HolderIdentity = ptr.To("")
 	return next

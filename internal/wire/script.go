@@ -30,16 +30,16 @@ var (
 	Supersede      = load("78e3306a88a4ca30a035a3d48597d1829e6a1984", "lib/lease", "lib/counter", "supersede")
 	Probe          = load("66fea77b90c752b4eba755ff6b0e66659b29a823", "lib/counter", "probe")
 	Store          = load("1003407d232472fc495c6d3d07ee06d4015fb46d", "lib/lease", "store")
-	History        = load("ff1c59d714d813cc87814753d09219e6d0ac183c", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/history", "history")
+	History        = load("d898031166910695e19636ab75715bca3ce3504c", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/history", "history")
 	Uptime         = load("931e6b15f5342023550590ad340c9d8c289d9fbe", "uptime")
 
 	RenewOnServer = load("5f50a132c1ed59063648d6269b889e6da012faf7", "lib/lease", "lib/counter", "lib/timer", "lib/node", "same_server", "renew")
 	RaiseCounter  = load("b7317554b04395bb06b4f22530fc66b3cc3419b6", "lib/counter", "raise_counter")
 	MissingRights = load("7e69c9b34cdfc4e99e85cba8950417e6e5a7494f", "missing_rights")
 
-	delayedAcquire = load("b0af9f449336fd99298ebbcbd4829fd50905250c", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_acquire")
-	CopyTerm       = load("8450bc125cabe1817f4204eedb363685a9044004", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "copy")
-	delayedRelease = load("25a847acd53d23f1d69b76fc572be9dc605661df", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_release")
+	delayedAcquire = load("175db80a5db4d8d1aecb32d18f999310b49ccf61", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_acquire")
+	CopyTerm       = load("08d08cd9edaf752ce6b6ca9680c72d0296b37231", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "copy")
+	delayedRelease = load("116ffa41f33a37a1671e37e3d994e62b9627347a", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_release")
 	delayedRead    = load("5cdd345219f7aa6677009dd37b4a82addc4d0a50", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "delayed_read")
 )
 

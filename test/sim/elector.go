@@ -9,6 +9,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/testkit/kubelet"
 )
 
 // elector is a candidate that runs election.Elector. Until ctx ends, it sometimes proclaims a value, steps down, asks another
@@ -16,7 +17,9 @@ import (
 func (w *world) elector(ctx context.Context, candidate int) {
 	for life := 1; ctx.Err() == nil; life++ {
 		p := w.start(candidate, life)
+		leaveContainer := kubelet.Start(p.manager, candidate, life)
 		p.campaign(ctx)
+		leaveContainer()
 		if p.dead.Load() {
 			p.close()
 		} else {
@@ -79,6 +82,7 @@ func (p *process) election() election.Config {
 		RetryPeriod:     plan.renewal,
 		ReleaseOnCancel: true,
 		QuorumFencing:   plan.agreed,
+		ProofOfDeath:    plan.proven.has(p.candidate),
 		Logger:          p.logger(),
 		Advertise:       p.name,
 		OnLeader:        func(l election.Leader) { p.w.judge.observed(p, l) },

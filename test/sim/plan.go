@@ -26,6 +26,7 @@ type plan struct {
 	nodes      int
 	candidates int
 	electors   set // of the candidates; the others use redlock directly
+	proven     set // of the electors, those in a container that gives a proof of death
 	agreed     bool
 	forgetful  bool // see newForgetfulPlan
 	volatile   bool
@@ -108,7 +109,8 @@ func (p plan) fenced() bool { return p.nodes == 1 || p.agreed }
 
 func (p plan) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "seed %d: %d nodes, %d candidates, of which electors: [%v]\n", p.seed, p.nodes, p.candidates, p.electors)
+	fmt.Fprintf(&b, "seed %d: %d nodes, %d candidates, of which electors: [%v], with a proof of death: [%v]\n",
+		p.seed, p.nodes, p.candidates, p.electors, p.electors&p.proven)
 	fmt.Fprintf(&b, "TTL %v, renewals every %v, operation timeout %v, latency up to %v, %d client retries, clocks %.1f%% fast\n",
 		p.ttl, p.renewal, p.timeout, p.latency, p.retries, 100*p.fast)
 	fmt.Fprintf(&b, "tokens agreed on %v, above a floor %v, volatile %v; %v of faults:\n", p.agreed, p.floor, p.volatile, p.length)
@@ -140,6 +142,7 @@ func newPlan(seed uint64) plan {
 		p.floor = p.floor || f.act == restartEmpty // needed if a counter is lost
 		p.faults = append(p.faults, f)
 	}
+	p.proven = set(r.IntN(1 << p.candidates))
 	return p
 }
 

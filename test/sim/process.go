@@ -21,7 +21,7 @@ import (
 // process is one life of a candidate, with its own clients and Manager.
 type process struct {
 	w         *world
-	name      string // candidate.life
+	name      string // pod_candidate.life: all Pods have one name, as after a forced deletion
 	candidate int
 	clients   []*redis.Client
 	manager   *redlock.Manager
@@ -38,7 +38,7 @@ type process struct {
 func (w *world) start(candidate, life int) *process {
 	p := &process{
 		w:         w,
-		name:      fmt.Sprintf("%d.%d", candidate, life),
+		name:      fmt.Sprintf("pod_%d.%d", candidate, life),
 		candidate: candidate,
 		rng:       rand.New(rand.NewPCG(w.plan.seed, uint64(1000*candidate+life))),
 	}

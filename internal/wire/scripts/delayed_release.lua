@@ -11,6 +11,10 @@ if not caller.keeps_timer and stop_timer(node, token) and result == 0 then publi
 if has_history() then
   local entry = parse_entry(caller.entry)
   if entry.reason == 'stepped down' then entry.reason = reason_of_rank(node, caller) or entry.reason end
-  end_entry(entry)
+  if entry.reason ~= 'crashed' then
+    end_entry(entry)
+  elseif result == 1 then
+    end_crashed_entry(entry)
+  end
 end
 return report(node, result, wait_for_timer(node))

@@ -40,6 +40,9 @@ func newPlan(seed uint64) plan {
 		}
 	}
 	p.bare = d.oneIn(2)
+	for i := range p.pods {
+		p.pods[i].hasProof = d.oneIn(2)
+	}
 	return p
 }
 

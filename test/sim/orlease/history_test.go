@@ -57,6 +57,7 @@ func (s span) String() string {
 type life struct {
 	pod
 	index   int // of the Pod
+	count   int // of the processes of its Pod before it
 	name    string
 	runs    span // until it exits, or gets a signal
 	works   span // from never if it has not led

@@ -22,8 +22,9 @@ type plan struct {
 	seed         uint64
 	pods         []pod // the first one starts first, and so leads first
 	nodes        int   // of Redis; more than one are a Redlock
-	release      bool  // ReleaseOnCancel
-	bare         bool  // the elector gets the Lock itself, and not what redlockctrl gives to a manager
+	stores       stores
+	release      bool // ReleaseOnCancel
+	bare         bool // the elector gets the Lock itself, and not what redlockctrl gives to a manager
 	volatile     bool
 	addressTTL   time.Duration
 	emptyLease   bool          // a chart has brought a Lease without a holder
@@ -36,7 +37,20 @@ type pod struct {
 	cluster int  // 0 or 1. Each cluster has its own API server, and they share Redis and the name of the election
 	stock   bool // it uses client-go's LeaseLock
 	joins   time.Duration
+
+	hasProof  bool // of death
+	priority  int
+	diesAfter time.Duration // from the start of each term; 0 for never
 }
+
+// stores says what the Pods that are not stock elect with. Only some rows have other stores than OrLease.
+type stores string
+
+const (
+	orLease    stores = ""
+	andLease   stores = "AndLease"
+	redisAlone stores = "Redis alone"
+)
 
 const clusters = 2
 
@@ -129,7 +143,7 @@ func (p plan) String() string {
 	fmt.Fprintf(&s, "seed %d: %d nodes, bare %t, ReleaseOnCancel %t, Volatile %t, AddressTTL %v, empty Lease %t, restarts after %v\n",
 		p.seed, p.nodes, p.bare, p.release, p.volatile, p.addressTTL, p.emptyLease, p.restartDelay)
 	for i, pod := range p.pods {
-		fmt.Fprintf(&s, "  Pod %d: cluster %d, stock %t, joins at %v\n", i, pod.cluster, pod.stock, pod.joins)
+		fmt.Fprintf(&s, "  Pod %d: cluster %d, stock %t, proof %t, joins at %v\n", i, pod.cluster, pod.stock, pod.hasProof, pod.joins)
 	}
 	for _, f := range p.faults {
 		fmt.Fprintf(&s, "  %v\n", f)

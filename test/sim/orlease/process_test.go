@@ -29,7 +29,7 @@ type process struct {
 
 func (w *world) start(index, count int) *process {
 	p := &process{w: w, gone: make(chan struct{}), away: w.plan.restartDelay, life: &life{
-		pod: w.plan.pods[index], index: index, name: fmt.Sprintf("%d.%d", index, count),
+		pod: w.plan.pods[index], index: index, count: count, name: fmt.Sprintf("pod_%d.%d", index, count),
 		runs: span{w.now(), never}, works: span{never, never},
 	}}
 	p.exit = sync.OnceFunc(p.vanish)
@@ -71,10 +71,20 @@ func (p *process) runOurs(ctx context.Context) error {
 		return err
 	}
 	defer manager.Close()
-	lock, err := resourcelock.New(resourcelock.Config{
+	cfg := resourcelock.Config{
 		Manager: manager, Namespace: namespace, Name: electionName, Identity: p.name, LeaseDuration: leaseDuration,
-		FastHandover: true, QuorumFencing: true, OrLease: &resourcelock.Lease{Client: p.apiClient(0)}, Logger: p.logger(),
-	})
+		FastHandover: true, QuorumFencing: true, Priority: p.priority, Logger: p.logger(),
+	}
+	switch lease := (&resourcelock.Lease{Client: p.apiClient(0)}); p.w.plan.stores {
+	case orLease:
+		cfg.OrLease = lease
+	case andLease:
+		cfg.AndLease = lease
+	}
+	if p.hasProof {
+		defer enterContainer(p, &cfg)()
+	}
+	lock, err := resourcelock.New(cfg)
 	if err != nil {
 		return err
 	}
@@ -90,6 +100,9 @@ func (p *process) runOurs(ctx context.Context) error {
 
 // asManagerLock returns what redlockctrl gives to the elector of a manager. manager_test.go sets it.
 var asManagerLock = func(lock rl.Interface) rl.Interface { return lock }
+
+// enterContainer gives a process a proof of death. crash_test.go sets it.
+var enterContainer = func(*process, *resourcelock.Config) (leave func()) { return func() {} }
 
 func (p *process) elect(ctx context.Context, lock rl.Interface) {
 	leaderelection.RunOrDie(ctx, leaderelection.LeaderElectionConfig{
@@ -110,6 +123,9 @@ func (p *process) work(ctx context.Context) {
 		p.w.terms = append(p.w.terms, p.life)
 	})
 	p.w.note("%s WORKS, epoch %d", p.name, epoch)
+	if p.diesAfter > 0 {
+		defer time.AfterFunc(p.diesAfter, func() { p.signal(kill, second/2) }).Stop()
+	}
 	<-ctx.Done()
 	p.w.locked(func() { p.works.to, p.cause = p.w.now(), context.Cause(ctx) })
 	p.w.note("%s STOPS: %v", p.name, context.Cause(ctx))

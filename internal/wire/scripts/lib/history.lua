@@ -77,3 +77,11 @@ local function end_entry(entry)
   end
 end
 
+-- Ends the entry of a term that another process has released. That process knows its epoch, but not its ID.
+local function end_crashed_entry(entry)
+  local latest = entry_at(0)
+  if latest.reason ~= '' or latest.epoch ~= entry.epoch and latest.epoch ~= '0' then return end
+  latest.epoch, latest.ended, latest.reason = entry.epoch, entry.ended, entry.reason
+  redis.pcall('LSET', KEYS[5], 0, format_entry(latest))
+end
+

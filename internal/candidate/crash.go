@@ -1,0 +1,127 @@
+package candidate
+
+import (
+	"context"
+	"time"
+
+	"github.com/ndyakov/go-redlock/internal/wire"
+)
+
+// A leader publishes its Instance with its term. A candidate that follows that Instance has a proof of death, and releases the term
+// in the place of its holder. The election then goes on as after any release.
+//
+// The crash may be the fault of this container, so the candidate then holds back for a while. It leaves a free lease to others for a
+// moment, and its priority does not count. Its next term publishes the number of crashes, so that the while grows with each.
+
+// crashes is what a candidate knows of its earlier instances. Candidate.mu guards it.
+type crashes struct {
+	inARow         int
+	holdsBackUntil time.Time
+	hasLooked      bool // for a term of theirs in Redis, and found none
+}
+
+const (
+	// holdBackFactor is for how many LeaseDurations a candidate holds back after one crash: five minutes by default.
+	holdBackFactor = 20
+
+	// soundTerm is the length of a term after which the count of crashes begins again.
+	soundTerm = time.Hour
+)
+
+// afterCrash returns the crashes in a row when a term has ended with one, and for how long to hold back.
+func afterCrash(dead Metadata, now time.Time) (inARow int, holdBack time.Duration) {
+	inARow = 1
+	if now.Sub(dead.AcquireTime) < soundTerm {
+		inARow += min(max(dead.Instance.Crashes, 0), maxDoublings)
+	}
+	return inARow, holdBackFactor * min(dead.LeaseDuration(), time.Hour) << (inARow - 1)
+}
+
+// Instance returns what this candidate publishes with its terms.
+func (c *Candidate) Instance() Instance {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	i := c.instance
+	i.Crashes = c.crashes.inARow
+	return i
+}
+
+// HasProofAgainst reports whether the holder of a term is dead for certain.
+func (c *Candidate) HasProofAgainst(term Metadata) bool { return c.instance.follows(term.Instance) }
+
+// NoteCrash notes that this candidate has ended such a term, in one of the stores.
+func (c *Candidate) NoteCrash(dead Metadata) {
+	inARow, holdBack := afterCrash(dead, time.Now())
+	c.mu.Lock()
+	isNew := c.crashes.inARow == 0
+	if isNew {
+		c.crashes.inARow, c.crashes.holdsBackUntil = inARow, time.Now().Add(holdBack)
+	}
+	c.mu.Unlock()
+	if isNew {
+		c.Logger.Info("Ended the term of the last leader, which has crashed in this container; other candidates go first",
+			"leader", dead.HolderIdentity, "crashes", inARow, "for", holdBack.String())
+	}
+}
+
+func (c *Candidate) isHoldingBack() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return time.Now().Before(c.crashes.holdsBackUntil)
+}
+
+// HeadStart returns for how long this candidate leaves a free lease to all others because of a crash, or 0. Those that hear of a
+// release need only a small part of that.
+func (c *Candidate) HeadStart() time.Duration {
+	if !c.isHoldingBack() {
+		return 0
+	}
+	return c.cfg.RetryPeriod / 10
+}
+
+// read reads the lease, after it has ended a term of an earlier instance.
+func (c *Candidate) read(ctx context.Context, leaseDuration time.Duration, request wire.Request) (Sighting, error) {
+	if err := c.endCrashedTerm(ctx, leaseDuration, request.IsSecondary); err != nil {
+		return Sighting{}, err
+	}
+	request.HasRank = request.HasRank && !c.isHoldingBack()
+	stored, held, result, err := leases.Read(ctx, c.witness, leaseDuration, request)
+	h, err := decode(stored, held, err)
+	if c.HasProofAgainst(h.Metadata) { // it was not ended, or its acquisition has arrived late
+		c.setHasLooked(false)
+	}
+	return Sighting{h, result}, err
+}
+
+// endCrashedTerm looks once for a term of an earlier instance, and ends it. It tells no rank: others would wait for that of a candidate
+// that is about to hold back.
+func (c *Candidate) endCrashedTerm(ctx context.Context, leaseDuration time.Duration, isSecondary bool) error {
+	c.mu.Lock()
+	hasLooked := c.crashes.hasLooked
+	c.mu.Unlock()
+	if hasLooked || c.instance.ID == "" {
+		return nil
+	}
+	request := wire.Request{IsSecondary: isSecondary}
+	stored, held, _, err := leases.Read(ctx, c.witness, leaseDuration, request)
+	h, err := decode(stored, held, err)
+	if err != nil {
+		return err
+	}
+	if c.HasProofAgainst(h.Metadata) {
+		c.NoteCrash(h.Metadata)
+		request.KeepsTimer = h.IsCopy // a copy may have taken the place of a lock delay that protects another term
+		if err := leases.ReleaseFor(ctx, c.witness, leaseDuration, request, stored); err != nil {
+			c.Logger.V(1).Info("The term of the crashed leader could not be ended in Redis", "reason", err.Error())
+			return nil
+		}
+	}
+	c.setHasLooked(true)
+	return nil
+}
+
+func (c *Candidate) setHasLooked(hasLooked bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.crashes.hasLooked = hasLooked
+}

@@ -1,0 +1,202 @@
+package candidate_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alicebob/miniredis/v2"
+
+	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/kubelet"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+func TestInstanceIsKnownOnlyFromOneTerminationLog(t *testing.T) {
+	const uid = "0c4e2b9a-7f31-4c55-9d0e-5a1b2c3d4e5f"
+	mount := func(source string) string {
+		return "1523 1510 254:1 " + source + " /dev/termination-log rw,relatime - ext4 /dev/vda1 rw\n"
+	}
+	own := mount("/var/lib/kubelet/pods/" + uid + "/containers/manager/5d41402a")
+	others := mount("/var/lib/kubelet/pods/"+uid+"/etc-hosts") + "1510 1400 0:90 / / ro,relatime - overlay overlay rw\n"
+	known := candidate.Instance{Pod: uid, Container: "manager", ID: "5d41402a"}
+	for name, c := range map[string]struct {
+		mountInfo string
+		want      candidate.Instance
+	}{
+		"a container":             {others + own, known},
+		"a disk of the kubelet's": {mount("/pods/" + uid + "/containers/manager/5d41402a"), known},
+		"the same log twice":      {own + own, known},
+		"a laptop":                {mountInfo: others},
+		"no file":                 {},
+		"a damaged file":          {mountInfo: "1523\n\n1 2 3\n"},
+		"two logs":                {mountInfo: own + strings.Replace(own, "manager", "proxy", 1)},
+		"a log that was deleted":  {mountInfo: strings.Replace(own, "5d41402a", "5d41402a//deleted", 1)},
+		"another form":            {mountInfo: strings.Replace(own, "5d41402a", "termination-log", 1)},
+		"a static Pod":            {mountInfo: strings.Replace(own, uid, strings.ReplaceAll(uid, "-", ""), 1)},
+		"only its mount point":    {mountInfo: "1 2 0:1 / /pods/" + uid + "/containers/manager/5d41402a rw - tmpfs tmpfs rw\n"},
+	} {
+		if got := candidate.ParseInstance(c.mountInfo); got != c.want {
+			t.Errorf("%s: %+v, want %+v", name, got, c.want)
+		}
+	}
+}
+
+const ttl = 15 * time.Second
+
+// cluster is Redis in virtual time, with candidates in containers.
+type cluster struct {
+	t       *testing.T
+	servers []*miniredis.Miniredis
+}
+
+func inBothModes(t *testing.T, test func(*testing.T, *cluster)) {
+	for _, nodes := range []int{1, 3} {
+		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := &cluster{t: t}
+				for range nodes {
+					server, _ := bubble.Redis(t)
+					c.servers = append(c.servers, server)
+				}
+				test(t, c)
+			})
+		})
+	}
+}
+
+func (c *cluster) manager() *redlock.Manager {
+	var nodes []redlock.Node
+	for _, server := range c.servers {
+		nodes = append(nodes, bubble.NewLink(server).Client(c.t))
+	}
+	m, err := redlock.New(nodes...)
+	c.must(err)
+	c.t.Cleanup(func() { _ = m.Close() })
+	return m
+}
+
+// start returns a candidate whose identity is the same in all Pods.
+func (c *cluster) start(pod, instance int, hasProof bool) *candidate.Candidate {
+	m := c.manager()
+	defer kubelet.Start(m, pod, instance)()
+	started, err := candidate.New(candidate.Config{
+		Manager: m, Name: "web", Identity: "web-0", QuorumFencing: true, RetryPeriod: 2 * time.Second, ProofOfDeath: hasProof,
+	})
+	c.must(err)
+	return started
+}
+
+// lead begins a term that nobody renews.
+func (c *cluster) lead(leader *candidate.Candidate) *candidate.Term {
+	c.t.Helper()
+	term, err := leader.Acquire(c.t.Context(), candidate.Attempt{LeaseDuration: ttl})
+	c.must(err)
+	time.Sleep(time.Second)
+	return term
+}
+
+func (c *cluster) isHeldFor(reader *candidate.Candidate) bool {
+	c.t.Helper()
+	h, err := reader.Contend(c.t.Context(), ttl)
+	c.must(err)
+	return h.Held()
+}
+
+func (c *cluster) must(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func TestOnlyTheNextInstanceOfItsContainerEndsATerm(t *testing.T) {
+	inBothModes(t, func(t *testing.T, c *cluster) {
+		dead := c.lead(c.start(1, 1, true))
+		for name, other := range map[string]*candidate.Candidate{
+			"a second process of the instance": c.start(1, 1, true),
+			"a Pod with the same name":         c.start(2, 2, true),
+			"a candidate that has it off":      c.start(1, 2, false),
+		} {
+			if !c.isHeldFor(other) {
+				t.Fatalf("%s ends the term", name)
+			}
+		}
+		next := c.start(1, 2, true)
+		if c.isHeldFor(next) {
+			t.Fatal("the next instance does not end the term")
+		}
+		term := c.lead(next)
+		terms, err := c.manager().History(t.Context(), next.Keys.Lease, next.Keys.Epoch)
+		if c.must(err); len(terms) != 2 || terms[0].Reason != redlock.EndCrashed || terms[0].Epoch != dead.Epoch || term.Epoch <= dead.Epoch {
+			t.Errorf("the history is %+v", terms)
+		}
+	})
+}
+
+func TestTermWithoutAnInstanceIsNotEnded(t *testing.T) {
+	inBothModes(t, func(t *testing.T, c *cluster) {
+		c.lead(c.start(1, 1, false))
+		if !c.isHeldFor(c.start(1, 2, true)) {
+			t.Error("it is ended")
+		}
+	})
+}
+
+func TestEndOfACrashedTermEndsNoLockDelay(t *testing.T) {
+	loseTimer := func(c *cluster) {
+		for _, server := range c.servers {
+			server.Del("{/web}:timer")
+		}
+	}
+	for name, leadDuringDelay := range map[string]func(*cluster, *candidate.Candidate){
+		"Redis has lost data in the term": func(c *cluster, leader *candidate.Candidate) {
+			c.lead(leader)
+			loseTimer(c)
+		},
+		"its copy has taken the place of the delay": func(c *cluster, leader *candidate.Candidate) {
+			c.lead(c.start(2, 1, true))
+			for _, server := range c.servers {
+				server.Del("{/web}:lease")
+			}
+			loseTimer(c)
+			term := leader.NewTerm(candidate.Attempt{LeaseDuration: ttl}, 7, time.Now(), false)
+			_, err := term.Copy(c.t.Context(), term.FirstMetadata())
+			c.must(err)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBothModes(t, func(t *testing.T, c *cluster) {
+				leadDuringDelay(c, c.start(1, 1, true))
+				next := c.start(1, 2, true)
+				if c.isHeldFor(next) {
+					t.Fatal("the term is not ended")
+				}
+				if _, err := next.Acquire(t.Context(), candidate.Attempt{LeaseDuration: ttl}); redlock.DelayOf(err) < ttl-2*time.Second {
+					t.Errorf("the next attempt meets a delay of %v: %v", redlock.DelayOf(err), err)
+				}
+			})
+		})
+	}
+}
+
+func TestCrashesCountUntilATermHasLastedForAnHour(t *testing.T) {
+	inBothModes(t, func(t *testing.T, c *cluster) {
+		for instance, want := range []int{0, 1, 2, 3, 1} {
+			leader := c.start(1, instance, true)
+			if c.isHeldFor(leader) || leader.Instance().Crashes != want {
+				t.Fatalf("instance %d counts %d crashes, want %d", instance, leader.Instance().Crashes, want)
+			}
+			lasts := ttl
+			if want == 3 {
+				lasts = 2 * time.Hour
+			}
+			_, err := leader.Acquire(t.Context(), candidate.Attempt{LeaseDuration: lasts})
+			c.must(err)
+			time.Sleep(lasts * 3 / 4)
+		}
+	})
+}
