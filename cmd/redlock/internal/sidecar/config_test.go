@@ -12,6 +12,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/podlabel"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -40,7 +41,7 @@ func TestNewRefusesBadConfigByName(t *testing.T) {
 		cfg := Config{
 			Election: election.Config{Manager: m, Name: "name", Identity: "a",
 				LeaseDuration: 15 * time.Second, RenewDeadline: 10 * time.Second, RetryPeriod: 2 * time.Second},
-			Label: &PodLabel{Pods: core.Pods("default"), Pod: "a", Key: "leader-of", Value: "name"},
+			Label: &podlabel.Label{Pods: core.Pods("default"), Pod: "a", Key: "leader-of", Value: "name"},
 		}
 		f(&cfg)
 		if _, err := New(cfg); err == nil || !strings.Contains(err.Error(), want) {

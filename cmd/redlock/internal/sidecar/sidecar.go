@@ -36,6 +36,7 @@ import (
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/web"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/podlabel"
 )
 
 // Config describes a sidecar. Election is required.
@@ -50,8 +51,8 @@ type Config struct {
 	// RequireReader keeps the sidecar out of the election until a program in its Pod reads the events.
 	RequireReader bool
 
-	// Label, if set, marks the Pod while it leads.
-	Label *PodLabel
+	// Label, if set, marks the Pod while it leads. It is removed before the lease is released.
+	Label *podlabel.Label
 
 	// Registry is what GET /metrics serves. The metrics of the election are added to it. Default: a new one.
 	Registry *prometheus.Registry
@@ -81,7 +82,7 @@ type Sidecar struct {
 	logger  logr.Logger
 	elector *election.Elector
 	board   *board
-	label   *labeler             // nil without Config.Label
+	label   *podlabel.Labeler    // nil without Config.Label
 	term    atomic.Pointer[term] // our latest
 }
 
@@ -121,9 +122,11 @@ func New(cfg Config) (_ *Sidecar, err error) {
 		return nil, err
 	}
 	if cfg.Label != nil {
-		s.label, err = newLabeler(*cfg.Label, s.elector.IsLeader, s.logger)
+		if s.label, err = podlabel.NewLabeler(*cfg.Label, s.elector.IsLeader, s.logger); err != nil {
+			return nil, fmt.Errorf("sidecar: %w", err)
+		}
 	}
-	return s, err
+	return s, nil
 }
 
 // Run takes part in the election and serves HTTP on l until ctx ends, the work has ended, and the lease is released. It retries errors
@@ -142,7 +145,7 @@ func (s *Sidecar) Run(ctx context.Context, l net.Listener) error {
 		}
 	})
 	if s.label != nil {
-		group.Go(func() { s.label.run(serving) })
+		group.Go(func() { s.label.Run(serving) })
 	}
 	err := s.elector.Run(ctx)
 	stop(err)
@@ -175,7 +178,7 @@ func (s *Sidecar) lead(ctx context.Context) {
 		Priority: own.Priority, Pinned: own.Pinned,
 	})
 	s.term.Store(t)
-	s.label.set(true)
+	s.label.Set(true)
 
 	<-ctx.Done()
 	if errors.Is(context.Cause(ctx), election.ErrLost) {
@@ -183,13 +186,13 @@ func (s *Sidecar) lead(ctx context.Context) {
 	} else {
 		s.board.stop()
 	}
-	s.awaitEnd(t, s.label.set(false))
+	s.awaitEnd(t, s.label.Set(false))
 }
 
 // stopped is OnStoppedLeading. It is called after lead has returned, or at once when the lease is lost.
 func (s *Sidecar) stopped() {
 	s.board.end()
-	s.label.set(false)
+	s.label.Set(false)
 }
 
 // awaitEnd waits for the end of the work, and for the API server to confirm that the Pod's label is gone.
