@@ -80,14 +80,26 @@ type Config struct {
 	// docs/crashes.md.
 	NoProofOfDeath bool
 
+	// Label is the key of a label that the leader's Pod has, so that a Service can select it while all Pods are ready. The label's value
+	// is LeaderElectionID. It needs the rights to list and patch pods, and works without an address of Redis too. POD_NAME and
+	// POD_NAMESPACE name the Pod; the defaults are the host name and the namespace of the ServiceAccount. Its variable is REDLOCK_LABEL.
+	Label string
+
 	// FlagName is the name of the flag for the address, and the beginning of the others. Default: leader-elect-redis.
 	FlagName string
 
 	hasDefaults, hasPriorityFlag bool
 	isOrLeaseByDefault           bool // and not by its flag, which makes no sense without an address
+
+	labelSource string // the flag or variable that has set Label
+	durations   durations
 }
 
 // BindFlags adds --leader-elect-redis, --leader-elect-redis-password-file and the other flags. Set fields before it.
+//
+// The flags that end in -lease-duration, -renew-deadline and -retry-period, and then REDLOCK_LEASE_DURATION, REDLOCK_RENEW_DEADLINE and
+// REDLOCK_RETRY_PERIOD, go before manager.Options. If only the first is given, the others follow it in the proportions 15:10:2.
+// These three flags and the one that ends in -label are left out if flags has one of that name already.
 func (c *Config) BindFlags(flags *flag.FlagSet) {
 	c.setDefaults()
 	name := cmp.Or(c.FlagName, "leader-elect-redis")
@@ -100,6 +112,21 @@ func (c *Config) BindFlags(flags *flag.FlagSet) {
 		c.hasPriorityFlag = true
 		return c.setPriority("--"+name+"-priority", value)
 	})
+	const labelUsage = "`key` of a label for the leader's Pod, with the name of the Lease as its value"
+	bindUnlessTaken(flags, name, "label", labelUsage, func(source, value string) error {
+		c.setLabel(source, value) // NewManager checks it, like the field
+		return nil
+	})
+	c.durations.bindFlags(flags, name)
+}
+
+// bindUnlessTaken leaves a name to a program that has had such a flag for longer than this package: a second one would panic.
+func bindUnlessTaken(flags *flag.FlagSet, prefix, setting, usage string, set func(source, value string) error) {
+	name := prefix + "-" + setting
+	if flags.Lookup(name) != nil {
+		return
+	}
+	flags.Func(name, usage+"; or set "+textfile.Variable(setting), func(value string) error { return set("--"+name, value) })
 }
 
 func (c *Config) setProofOfDeath(value string) error {
@@ -118,7 +145,18 @@ func (c *Config) readEnvironment() error {
 			return err
 		}
 	}
+	variable = textfile.Variable("label")
+	if value := os.Getenv(variable); value != "" && c.labelSource == "" {
+		c.setLabel(variable, value)
+	}
+	if err := c.durations.readEnvironment(); err != nil {
+		return err
+	}
 	return c.Redis.ReadEnvironment()
+}
+
+func (c *Config) setLabel(source, value string) {
+	c.Label, c.labelSource = textfile.Trim(value), source
 }
 
 func (c *Config) setPriority(source, value string) (err error) {

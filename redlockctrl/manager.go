@@ -30,6 +30,7 @@ type Manager struct {
 
 	ready       *readiness
 	events      *events
+	label       *leaderLabel            // nil without Config.Label, or outside of a Pod
 	isAPISilent chan struct{}           // see closeSilentConnections
 	collectors  [2]prometheus.Collector // no slice: a Manager has always been comparable
 	hasStarted  atomic.Bool
@@ -52,15 +53,28 @@ func (c Config) NewManager(cluster *rest.Config, o manager.Options) (*Manager, e
 	return m, nil
 }
 
-func (m *Manager) build(c Config, cluster *rest.Config, o manager.Options) (err error) {
+func (m *Manager) build(c Config, cluster *rest.Config, o manager.Options) error {
 	c.setDefaults()
 	if err := c.readEnvironment(); err != nil {
+		return err
+	}
+	if err := c.applyDurations(&o); err != nil {
+		return err
+	}
+	if err := c.checkLabel(o); err != nil {
 		return err
 	}
 	logger := log.Log.WithName("redlock")
 	if !o.Logger.IsZero() {
 		logger = o.Logger.WithName("redlock")
 	}
+	if err := m.buildManager(c, cluster, o, logger); err != nil {
+		return err
+	}
+	return m.addLabel(c, cluster, o, logger)
+}
+
+func (m *Manager) buildManager(c Config, cluster *rest.Config, o manager.Options, logger logr.Logger) (err error) {
 	switch {
 	case c.OrLease && c.AndLease:
 		return errors.New("Config.OrLease and Config.AndLease, or their flags, are both set: choose one")

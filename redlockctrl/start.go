@@ -19,11 +19,15 @@ const lossGrace = 250 * time.Millisecond
 // Start runs the manager, and then closes the connection to Redis. After a loss of the lease it returns election.ErrLost, and waits
 // only 250ms for the Runnables. End the process when it returns: work that ignores its context may still run.
 func (m *Manager) Start(ctx context.Context) error {
-	if m.Redis == nil {
-		return m.Manager.Start(ctx)
-	}
 	if m.hasStarted.Swap(true) {
 		return errors.New("redlockctrl: manager already started")
+	}
+	if m.label != nil {
+		finish := m.label.run(ctx)
+		defer finish()
+	}
+	if m.Redis == nil {
+		return m.Manager.Start(ctx)
 	}
 	background, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var group sync.WaitGroup

@@ -1,0 +1,152 @@
+package redlockctrl
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/go-logr/logr/funcr"
+	"k8s.io/client-go/rest"
+	"k8s.io/utils/ptr"
+
+	"github.com/ndyakov/go-redlock/connect"
+	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+)
+
+var _ map[Manager]struct{} // a Manager stays comparable
+
+func TestLabelComesFromTheFlagThenTheVariableThenTheField(t *testing.T) {
+	for settings, want := range map[string]string{
+		"":                                      "field",
+		"REDLOCK_LABEL=variable":                "variable",
+		"REDLOCK_LABEL=variable --r-label=flag": "flag",
+		"REDLOCK_LABEL=variable --r-label=":     "",
+	} {
+		t.Run(settings, func(t *testing.T) {
+			if c, err := configure(t, Config{Label: "field"}, settings); c.Label != want || err != nil {
+				t.Errorf("Label is %q (%v), want %q", c.Label, err, want)
+			}
+		})
+	}
+}
+
+func TestLabelNeedsAnIDThatCanBeItsValue(t *testing.T) {
+	for _, id := range []string{"", strings.Repeat("a", 64)} {
+		o := options()
+		o.LeaderElectionID = id
+		_, err := Config{Label: "leader-of"}.NewManager(noCluster, o)
+		if err == nil || !strings.Contains(err.Error(), `Options.LeaderElectionID is "`+id+`", which cannot be the value`) {
+			t.Errorf("with the ID %q: %v", id, err)
+		}
+	}
+}
+
+func TestLabelOutsideOfAPodCostsOneLine(t *testing.T) {
+	if _, err := os.Stat(namespaceFile); err == nil {
+		t.Skip("this test runs in a Pod")
+	}
+	t.Setenv("POD_NAMESPACE", "")
+	lines, o := 0, options()
+	o.Logger = funcr.New(func(_, line string) { lines += strings.Count(line, "outside of a Pod") }, funcr.Options{})
+	mgr, err := Config{Label: "leader-of"}.NewManager(noCluster, o)
+	if err != nil || mgr.label != nil || lines != 1 {
+		t.Errorf("%d lines, and the error %v", lines, err)
+	}
+}
+
+// podServer is an API server with one Pod.
+type podServer struct {
+	isAway, hangs, isLabelled atomic.Bool
+}
+
+func (s *podServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body)
+	switch {
+	case !strings.Contains(r.URL.Path, "/pods"):
+	case s.hangs.Load():
+		<-r.Context().Done()
+		return
+	case s.isAway.Load():
+		w.WriteHeader(http.StatusServiceUnavailable)
+		return
+	case r.Method == http.MethodPatch:
+		s.isLabelled.Store(strings.Contains(string(body), `"leader-of":"id"`))
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = io.WriteString(w, "{}")
+}
+
+// startLabelled returns a leader whose label is set, after an API server that was away at its election.
+func startLabelled(t *testing.T, redis *redistest.Server) (r replica, pods *podServer, stop func()) {
+	t.Helper()
+	t.Setenv("POD_NAMESPACE", "ns")
+	pods = new(podServer)
+	pods.isAway.Store(true)
+	api := httptest.NewServer(pods)
+	t.Cleanup(api.Close)
+	c, o := Config{Label: "leader-of", Name: "eu", Durable: true, Redis: connect.Config{Addresses: []string{redis.Addr()}}}, options()
+	c.Redis.Manager.OperationTimeout = 5 * time.Second
+	o.LeaderElectionReleaseOnCancel, o.RetryPeriod = true, ptr.To(100*time.Millisecond)
+	mgr, err := c.NewManager(&rest.Config{Host: api.URL}, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	r = replica{mgr, t, make(chan error, 1)}
+	go func() { r.stopped <- r.Start(ctx) }()
+	receive(t, r.Elected())
+	pods.isAway.Store(false)
+	eventually(t, "the Pod has the label", pods.isLabelled.Load)
+	return r, pods, stop
+}
+
+func TestLabelDelaysTheReleaseOnlyForItsGrace(t *testing.T) {
+	redis := redistest.Start(t)
+	r, pods, stop := startLabelled(t, redis)
+	pods.hangs.Store(true)
+	began := time.Now()
+	stop()
+	eventually(t, "the lease is released", func() bool { return redis.Client().Exists(t.Context(), "{ns/eu}:lease").Val() == 0 })
+	if took := time.Since(began); took < labelGrace || took > 4*labelGrace {
+		t.Errorf("the release took %v", took)
+	}
+	if err := receive(t, r.stopped); err != nil {
+		t.Errorf("Start returns %v", err)
+	}
+}
+
+func TestLabelIsRemovedAfterALoss(t *testing.T) {
+	redis := redistest.Start(t)
+	r, pods, _ := startLabelled(t, redis)
+	redis.Client().Del(t.Context(), "{ns/eu}:lease")
+	if err := receive(t, r.stopped); !errors.Is(err, election.ErrLost) {
+		t.Errorf("Start returns %v", err)
+	}
+	eventually(t, "the label is gone", func() bool { return !pods.isLabelled.Load() })
+}
+
+func TestReplicasWithoutAnElectionLeaveEachOtherTheLabel(t *testing.T) {
+	t.Setenv("POD_NAMESPACE", "ns")
+	pods := new(podServer)
+	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("labelSelector") {
+			t.Error("it looks for other Pods with the label")
+		}
+		pods.ServeHTTP(w, r)
+	}))
+	t.Cleanup(api.Close)
+	mgr, err := Config{Label: "leader-of"}.NewManager(&rest.Config{Host: api.URL}, options())
+	if err != nil {
+		t.Fatal(err)
+	}
+	replica{mgr, t, make(chan error, 1)}.start()
+	eventually(t, "the Pod has the label", pods.isLabelled.Load)
+}
