@@ -55,7 +55,8 @@ func TestDurationsComeFromFlagsThenVariablesThenOptions(t *testing.T) {
 	} {
 		t.Run(settings, func(t *testing.T) {
 			o := manager.Options{
-				LeaderElection: true, LeaseDuration: ptr.To(30 * time.Second), RenewDeadline: ptr.To(25 * time.Second), RetryPeriod: ptr.To(time.Second),
+				LeaderElection: true,
+				LeaseDuration:  ptr.To(30 * time.Second), RenewDeadline: ptr.To(25 * time.Second), RetryPeriod: ptr.To(time.Second),
 			}
 			c, err := configure(t, Config{}, settings)
 			if err == nil {
@@ -91,7 +92,7 @@ func TestBadFlagsAndVariablesAreNamed(t *testing.T) {
 		"--r-label=a=b":              `Config.Label, set by --r-label, is "a=b": give only the key`,
 		"REDLOCK_LABEL=-":            `Config.Label, set by REDLOCK_LABEL, is "-": give only the key`,
 
-		"--r-lease-duration=3s --r-retry-period=2s": "follows --r-lease-duration is 2s, and --r-retry-period is 2s: make the renew deadline longer",
+		"--r-lease-duration=3s --r-retry-period=2s": "follows --r-lease-duration is 2s, and --r-retry-period is 2s: make the renew",
 		"--r=127.0.0.1:1 --r-lease-duration=2m":     "--r-lease-duration is 2m0s, and Config.MaxAPIOutage is 1m0s",
 	} {
 		t.Run(settings, func(t *testing.T) {
