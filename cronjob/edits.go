@@ -51,9 +51,9 @@ func (j *Job) hasNextTick(r runs.LastRun) bool {
 	return r.Next.Equal(tick) && (r.Fault == "") == (fault == "")
 }
 
-// agrees reports whether v is in force in r.
+// agrees reports whether v is in force in r. It is if v has stored the next tick, even if its Schedule gives another one each time.
 func (v *version) agrees(r runs.LastRun) bool {
-	return r.Suspend == v.Suspend && r.Offset == v.offset && v.hasNextTick(r)
+	return r.Suspend == v.Suspend && r.Offset == v.offset && (r.ScheduledAt.Equal(v.at) || v.hasNextTick(r))
 }
 
 // mergeEdits returns the versions without the edits that move no tick: those take the place of the version before, and keep its time.

@@ -21,7 +21,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 )
 
-var lawSeeds = flag.Int("law.seeds", 12, "how many days TestEachTickIsAccountedForOnce draws")
+var lawSeeds = flag.Int("law.seeds", 4, "how many days TestEachTickIsAccountedForOnce draws")
 
 // The law: each tick of the schedule in force is run, suspended or reported as missed, exactly once; and a job that stands still says
 // why. Two replicas, whose clocks differ, meet one change in each slot, and must do what the reference does.

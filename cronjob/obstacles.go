@@ -50,13 +50,13 @@ func (w *worker) noteAttempt(ctx context.Context, err error) {
 	w.update(func(f *facts) { f.obstacle, f.excused = obstacle, f.excused+excused })
 
 	p := w.plan()
-	pause := min(shortPause(w.s.cfg.LeaseDuration)<<min(o.attempts, 3), p.job().StartingDeadline/4)
+	pause := backoff.Jittered(min(shortPause(w.s.cfg.LeaseDuration)<<min(o.attempts, 3), p.job().StartingDeadline/4))
 	for _, bound := range []time.Duration{p.due.Sub(w.s.now()), redlock.DelayOf(err)} {
 		if bound > 0 {
 			pause = min(pause, bound)
 		}
 	}
-	o.err, o.retryAt, o.editedAt = err, time.Now().Add(backoff.Jittered(pause)), p.job().at
+	o.err, o.retryAt, o.editedAt = err, time.Now().Add(pause), p.job().at
 	o.attempts++
 }
 

@@ -10,18 +10,19 @@ import (
 // plan out.
 //
 // Redis keeps one record for each job, which only the holder of the job's lease writes. The record divides all ticks at the time
-// Through. The ticks up to that time are accounted for: each has begun, was skipped in a suspension, or was reported as missed. The
-// record also has the tick that comes next, and so tells all replicas which schedule is in force.
+// Through. The ticks up to that time are accounted for: each has begun, was skipped in a suspension, or was reported as missed. Only
+// the last of them may still be Waiting for its run. The record also has the tick that comes next, and so tells all replicas which
+// schedule is in force.
 //
 // decide moves Through forward, one tick after the other. A tick that falls into a suspension is skipped. Any other tick becomes
-// the one that waits for its run, and the tick that has waited until then is missed. It does that in three steps:
+// the Waiting one. There is only one of those, so the tick that it replaces is missed. decide works in three steps:
 //
 //  1. It applies the edits of the job, each at the time when it was made. Ticks before an edit belong to the former schedule, and
 //     later ones to the new schedule, however late the record is written. See edits.go. If a newer replica has stored another
 //     schedule, this replica follows that one for as long as the newer replica lives. See rollout.go.
 //  2. It applies the latest Suspend or Resume in the same way. The result is the record that Status shows.
-//  3. Unless this replica is running the job, it settles the last run if that has no end, and passes the ticks that are due by now.
-//     Then it begins the earlier of the tick that waits and a trigger, or else a retry.
+//  3. Unless this replica is running the job, it chooses a run. If the last run has no recorded end, it takes that one over or gives
+//     it up. Otherwise it moves Through to the present, and begins the Waiting tick or a trigger, whichever came first, or else a retry.
 //
 // Nothing of this counts until the worker has stored the record. A worker that cannot store it asks again later, and gets a plan
 // that begins from the same record. So each tick is accounted for exactly once.

@@ -2,6 +2,7 @@ package cronjob
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -73,7 +74,7 @@ func TestReplicasInDifferentZonesRunOnceADayAndSaySo(t *testing.T) {
 				w.start(0, w.dailyJob(3, c.older))
 				time.Sleep(time.Second)
 				w.start(0, w.dailyJob(3, c.newer))
-				w.sleepUntil(72 * time.Hour)
+				w.sleepUntil(52 * time.Hour)
 				w.wantRuns(time.Hour, c.hour, 24+c.hour, 48+c.hour)
 				if !w.hasLogged(fmt.Sprintf(`"theirZone"=%q`, c.newer)) || !w.hasLogged(fmt.Sprintf(`"ownZone"=%q`, c.older)) {
 					t.Error("the log does not name both zones")
@@ -268,4 +269,19 @@ func TestDailyTickIsMissedAfterANightWithoutReplicasUnlessItsDeadlineIsLong(t *t
 			})
 		})
 	}
+}
+
+// jittered breaks the rule of Schedule: each call gives another tick.
+type jittered struct{}
+
+func (jittered) Next(t time.Time) time.Time { return hourly.Next(t).Add(rand.N(time.Second)) }
+
+func TestScheduleWithJitterStillRuns(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		w.start(0, w.job(jittered{}, 0))
+		time.Sleep(time.Second)
+		w.start(0, w.job(jittered{}, 0))
+		w.sleepUntil(181 * time.Minute)
+		w.wantRuns(time.Hour, 1, 2, 3)
+	})
 }

@@ -153,9 +153,10 @@ func (w *worker) serve(steps <-chan struct{}) {
 		w.rest()
 	}
 	w.become(resting, active)
-	select {
-	case <-w.ctx.Done():
+	if w.ctx.Err() != nil {
 		w.stop()
+	}
+	select {
 	case <-w.woken:
 		w.wake()
 	default:

@@ -248,15 +248,15 @@ func TestEditDuringARunShowsAtOnce(t *testing.T) {
 	for _, onRunner := range []bool{true, false} {
 		t.Run(fmt.Sprint("onRunner=", onRunner), func(t *testing.T) {
 			inBothModes(t, func(t *testing.T, w *world) {
-				job := w.job(hourly, 100*time.Minute)
+				job := w.job(aligned(2*time.Minute), 5*time.Minute)
 				edited, other, operator := w.start(0, job), w.start(-time.Second, job), w.start(0)
 				if !onRunner {
 					edited = other
 				}
-				w.sleepUntil(65 * time.Minute)
+				w.sleepUntil(3 * time.Minute)
 				job.Schedule = aligned(3 * time.Hour)
 				setOn(t, job, edited)
-				for _, at := range []time.Duration{65*time.Minute + time.Second, 130 * time.Minute} {
+				for _, at := range []time.Duration{3*time.Minute + time.Second, 6 * time.Minute} {
 					w.sleepUntil(at)
 					for _, r := range []*replica{edited, operator} {
 						if s := r.status(t); !s.Running || !s.NextTick.Equal(w.midnight.Add(3*time.Hour)) || s.Problem != "" {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
+	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 )
 
 func resultsOf(s Status) (results []Result) {
@@ -84,5 +85,21 @@ func TestOnChangeThatBlocksDelaysNoRun(t *testing.T) {
 			t.Error(err)
 		}
 		w.wantRuns(time.Hour, 1, 2)
+	})
+}
+
+func TestSetInAnOutageCallsOnChangeNoMoreOften(t *testing.T) { // a reconciler would wake itself for ever
+	inBothModes(t, func(t *testing.T, w *world) {
+		r := w.start(0, w.job(hourly, 0))
+		r.each((*bubble.Link).Cut)
+		w.sleepUntil(10 * time.Minute)
+		before := r.changes.Load()
+		for range 50 {
+			setOn(t, w.job(hourly, 0), r)
+			time.Sleep(time.Second)
+		}
+		if n := r.changes.Load() - before; n > 1 {
+			t.Errorf("%d calls", n)
+		}
 	})
 }

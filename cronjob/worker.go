@@ -37,8 +37,8 @@ type worker struct {
 	facts    facts
 
 	// The rest belongs to the goroutine that serves the worker.
-	isStale   bool // Redis may have news
-	readAt    time.Time
+	isStale   bool      // Redis may have news
+	polledAt  time.Time // when it last had news, or took that for granted
 	probeAt   time.Time // see probe; zero if none is needed
 	obstacles obstacles
 	reported  reported
@@ -100,10 +100,10 @@ func (w *worker) takeNews() bool {
 	if news.HadGap {
 		w.probeAt = w.s.wallTime()
 	}
-	if !news.IsReleased && !news.HadGap && (!news.IsDeaf || time.Since(w.readAt) < pollWithoutChannel) {
+	if !news.IsReleased && !news.HadGap && (!news.IsDeaf || time.Since(w.polledAt) < pollWithoutChannel) {
 		return false
 	}
-	w.isStale = true
+	w.isStale, w.polledAt = true, time.Now()
 	w.s.changes.add(w.job)
 	return true
 }
@@ -171,7 +171,7 @@ func (w *worker) readControl(ctx context.Context) error {
 	default:
 		return err
 	}
-	w.isStale, w.readAt = false, time.Now()
+	w.isStale = false
 	return nil
 }
 

@@ -59,7 +59,7 @@ func (c *Candidate) NoteCrash(dead Metadata) {
 	}
 	c.mu.Unlock()
 	if isNew {
-		c.Logger.Info("Ended the term of the last leader, which has crashed in this container; other candidates go first",
+		c.Logger.Info("The last leader has crashed in this container: ending its term, and letting other candidates go first",
 			"leader", dead.HolderIdentity, "crashes", inARow, "for", holdBack.String())
 	}
 }
