@@ -319,7 +319,7 @@ func TestLossOfDataKeepsATriggerOnlyIfItWaits(t *testing.T) {
 				r := w.start(0, job)
 				w.sleepUntil(10 * time.Minute)
 				w.must(r.scheduler.Trigger)
-				w.sleepUntil(15*time.Minute - 5*time.Second)
+				w.sleepUntil(15*time.Minute - 20*time.Second) // time to subscribe again
 				if waits {
 					w.restartRedis((*miniredis.Miniredis).FlushAll, r) // for its lock delay
 					w.sleepUntil(15 * time.Minute)

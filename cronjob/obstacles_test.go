@@ -53,7 +53,7 @@ func TestLockDelayMissesNoTick(t *testing.T) {
 				}
 				w.sleepUntil(150 * time.Minute)
 				w.wantRuns(time.Hour, 1, 2)
-				if late := r.metric("lateness_seconds"); late < wantLate || late > wantLate+1 || w.hasLogged("lock delay") != (wantLate > 0) {
+				if late := r.metric("lateness_seconds"); late < wantLate-0.001 || late > wantLate+1 || w.hasLogged("lock delay") != (wantLate > 0) {
 					t.Errorf("the run is %v s late, want %v, and the reason in the log only if it is", late, wantLate)
 				}
 			})
