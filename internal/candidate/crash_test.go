@@ -29,6 +29,7 @@ func TestInstanceIsKnownOnlyFromOneTerminationLog(t *testing.T) {
 	}{
 		"a container":             {others + own, known},
 		"a disk of the kubelet's": {mount("/pods/" + uid + "/containers/manager/5d41402a"), known},
+		"a node of kind":          {mount("/docker/volumes/37994323df74/_data/lib/kubelet/pods/" + uid + "/containers/manager/5d41402a"), known},
 		"the same log twice":      {own + own, known},
 		"a laptop":                {mountInfo: others},
 		"no file":                 {},
