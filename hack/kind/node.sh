@@ -7,7 +7,8 @@ folder=$1
 . "$here/../envtest/versions.sh"
 kind=v0.33.0 coredns=v1.14.6 cni=v1.9.1
 
-version=$kubernetes-kind-$kind
+revision=2 # raise it with every change to the node, so that a cached one is built again
+version=$kubernetes-kind-$kind-$revision
 if [ "$(cat "$folder/version" 2>/dev/null)" = "$version" ] && [ -e "$folder/node.tar" ]; then exit 0; fi
 [ "$(id -u)" = 0 ] && [ "$(. /etc/os-release && echo "$VERSION_CODENAME")" = bookworm ] ||
 	{ echo "hack/kind needs root on Debian 12" >&2; exit 1; }

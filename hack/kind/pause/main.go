@@ -1,4 +1,6 @@
-// Command pause holds the namespaces of a Pod, and does nothing.
+//go:build unix
+
+// Command pause holds the namespaces of a Pod. If the Pod's containers share processes it is their init, and reaps orphans.
 package main
 
 import (
@@ -10,5 +12,25 @@ import (
 func main() {
 	end := make(chan os.Signal, 1)
 	signal.Notify(end, syscall.SIGTERM, syscall.SIGINT)
-	<-end
+	exited := make(chan os.Signal, 1)
+	signal.Notify(exited, syscall.SIGCHLD)
+
+	for {
+		reap()
+		select {
+		case <-end:
+			return
+		case <-exited:
+		}
+	}
+}
+
+// reap collects every child that has exited, since one SIGCHLD may stand for several.
+func reap() {
+	for {
+		pid, err := syscall.Wait4(-1, nil, syscall.WNOHANG, nil)
+		if pid <= 0 && err != syscall.EINTR {
+			return
+		}
+	}
 }
