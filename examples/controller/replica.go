@@ -28,7 +28,8 @@ func boundShutdown(ctx context.Context, lock *resourcelock.Lock, timeout time.Du
 // addJob adds the work that the demo watches.
 func addJob(mgr *redlockctrl.Manager, o options, written *floors) error {
 	store, events := servers{mgr.Redis}.store(o), newReporter(os.Stdout, mgr.Lock.Identity())
-	if store != nil {
+	// With the Lease a term must be able to begin while Redis is away, and the Lease keeps the epoch if Redis loses it.
+	if store != nil && !o.leader.OrLease {
 		*written = append(*written, store.floor)
 	}
 	return errors.Join(mgr.Add(startReporter{events}), mgr.Add(&job{store, events, ctrl.Log}))
