@@ -16,7 +16,7 @@ export GORACE ?= atexit_sleep_ms=0
 # miniredis makes a new interpreter for each call of a script.
 test test-long test-versions test-servers sim mutants: export GOGC ?= 400
 
-TAGS := long,model,envtest,kind,chaos,servers,kvrocks,compat
+TAGS := long,model,envtest,kind,kubelet,chaos,servers,kvrocks,compat
 # Many tests wait, so more packages run than there are cores. The Lua interpreter of miniredis shares nothing between goroutines,
 # and with the race detector it would take most of the time.
 RACE := -race -gcflags=github.com/yuin/gopher-lua/...=-race=false -vet=off -shuffle=on -timeout 9m -p 4

@@ -17,14 +17,15 @@ cleanup() {
 }
 trap cleanup EXIT
 
-# Our own images contain only a binary.
+# Our own images contain only a binary, named like the folder of the Dockerfile.
 binary() { # image, package, Dockerfile
 	mkdir "$dir/$1"
-	CGO_ENABLED=0 "$GO" build -o "$dir/$1/${2##*/}" "$2"
+	CGO_ENABLED=0 "$GO" build -o "$dir/$1/$(basename "$(dirname "$3")")" "$2"
 	DOCKER_BUILDKIT=0 docker build -q --target prebuilt -t "$1:e2e" -f "$3" "$dir/$1"
 }
 mkdir "$dir/manifests"
 binary example-controller ./examples/controller examples/controller/Dockerfile
+binary example-stock ./hack/kind/stock examples/controller/Dockerfile
 binary redlock ./cmd/redlock cmd/redlock/Dockerfile
 
 # Other images are pulled. If no registry can be reached, they are built from this machine's commands and their libraries.
@@ -46,18 +47,18 @@ published() { # image, published as, commands
 hack/ensure-redis.sh
 hack/ensure.sh curl curl
 published example-redis redis:8 redis-server
-published example-shell curlimages/curl:8.16.0 sh curl sed sleep
+published example-shell curlimages/curl:8.16.0 sh curl sed setsid sleep
 
 if [ -z "$cluster" ]; then
 	cluster=go-redlock-e2e
 	export KUBECONFIG=$dir/kubeconfig
 	kind create cluster --name "$cluster" --config test/kind/cluster.yaml --wait 2m
 fi
-for image in example-controller:e2e redlock:e2e example-redis:e2e example-shell:e2e; do
+for image in example-controller:e2e example-stock:e2e redlock:e2e example-redis:e2e example-shell:e2e; do
 	docker save "$image" -o "$dir/image.tar" # load docker-image would ask the nodes for other platforms as well
 	kind load image-archive --name "$cluster" "$dir/image.tar"
 done
-for deployment in single redlock sidecar; do
-	"$GO" tool -modfile=hack/tools/go.mod kustomize build "test/kind/overlays/$deployment" >"$dir/manifests/$deployment.yaml"
+for overlay in test/kind/overlays/*; do
+	"$GO" tool -modfile=hack/tools/go.mod kustomize build "$overlay" >"$dir/manifests/${overlay##*/}.yaml"
 done
-"$GO" -C test/kind test -tags kind -count=1 -timeout 30m -v . -manifests "$dir/manifests" "$@"
+"$GO" -C test/kind test -tags kind,kubelet -count=1 -timeout 30m -v . -manifests "$dir/manifests" -redlock "$dir/redlock/redlock" "$@"

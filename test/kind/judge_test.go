@@ -19,7 +19,7 @@ func TestTimeline(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		events []event
-		ended  map[string]int // the second by which one ended that did not say so
+		ended  map[string]int // the second by which the term with epoch 1 ended without a word
 		want   string         // in the error; empty: none
 	}{
 		"one after the other": {
@@ -41,6 +41,19 @@ func TestTimeline(t *testing.T) {
 			ended:  map[string]int{"a": 5},
 			want:   "b began to lead 2s before a had ended",
 		},
+		"a restart leads before the old log ends": {
+			events: []event{said(1, "a", "leading", 1), said(2, "a", "killed", 0), said(3, "a", "leading", 2)},
+			ended:  map[string]int{"a": 4},
+		},
+		"the end of the old log does not end a restart": {
+			events: []event{said(1, "a", "leading", 1), said(2, "a", "killed", 0), said(3, "a", "leading", 2), said(5, "b", "leading", 3)},
+			ended:  map[string]int{"a": 4},
+			want:   "and a still does",
+		},
+		"one survived its kill": {
+			events: []event{said(1, "a", "leading", 1), said(2, "a", "killed", 0), said(3, "b", "leading", 2), said(4, "a", "worked", 1)},
+			want:   "a still worked 1s after b had begun",
+		},
 		"one never stopped": {
 			events: []event{said(1, "a", "leading", 1), said(3, "b", "leading", 2)},
 			want:   "and a still does",
@@ -59,7 +72,7 @@ func TestTimeline(t *testing.T) {
 			l.read(strings.NewReader(string(line)))
 		}
 		for replica, second := range c.ended {
-			l.end(replica, start.Add(time.Duration(second)*time.Second))
+			l.end(replica, 1, start.Add(time.Duration(second)*time.Second))
 		}
 		if err := l.check(); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)

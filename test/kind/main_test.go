@@ -18,7 +18,7 @@ import (
 )
 
 // manifests is the folder with one rendered file for each deployment. If it is empty, the replicas are processes.
-var manifests = flag.String("manifests", "", "`folder` of rendered manifests, single.yaml and redlock.yaml, for the cluster that KUBECONFIG names")
+var manifests = flag.String("manifests", "", "`folder` of rendered manifests, one for each overlay, for the cluster that KUBECONFIG names")
 
 var environment env.Environment
 
@@ -61,7 +61,7 @@ type table struct {
 func (t *table) add(name, what string, d time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.rows = append(t.rows, fmt.Sprintf("| %-7s | %-85s | %9.1f ms |", name, what, float64(d.Microseconds())/1000))
+	t.rows = append(t.rows, fmt.Sprintf("| %-8s | %-85s | %9.1f ms |", name, what, float64(d.Microseconds())/1000))
 }
 
 func (t *table) print() {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -82,10 +81,21 @@ func (p *pods) start(ctx context.Context) error {
 		}
 		p.objects = append(p.objects, o)
 	}
+	p.startReading()
+	return p.complete(ctx)
+}
+
+func (p *pods) startReading() {
 	following, stop := context.WithCancel(context.Background())
 	p.stopping = stop
 	p.readers.Go(func() { p.follow(following) })
-	return p.complete(ctx)
+}
+
+func (p *pods) stopReading() {
+	if p.stopping != nil {
+		p.stopping()
+		p.readers.Wait()
+	}
 }
 
 // life is the life of one container, from its start to its end.
@@ -128,12 +138,12 @@ func (p *pods) read(ctx context.Context, l life) {
 		return
 	}
 	defer out.Close()
-	p.lines.read(out)
+	epoch := p.lines.read(out)
 	ended := time.Now()
 	if ctx.Err() != nil {
 		return
 	}
-	p.lines.end(l.pod, ended)
+	p.lines.end(l.pod, epoch, ended)
 	// The log has ended because the container or the connection has. The kubelet reports the end of a container a moment later.
 	if sleep(ctx, 10*time.Second) == nil && slices.Contains(p.running(ctx), l) {
 		p.lines.breaks(l.pod, errors.New("its log ended before its container"))
@@ -200,38 +210,6 @@ func (p *pods) stop(ctx context.Context, name string) error {
 	return p.kube.CoreV1().Pods(p.namespace).Delete(ctx, name, metav1.DeleteOptions{})
 }
 
-// onNode runs a command on the node of a Pod.
-func (p *pods) onNode(ctx context.Context, pod *corev1.Pod, command ...string) error {
-	out, err := exec.CommandContext(ctx, "docker", append([]string{"exec", pod.Spec.NodeName}, command...)...).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("on node %s: %q: %w: %s", pod.Spec.NodeName, command, err, out)
-	}
-	return nil
-}
-
-// kill kills the process. Deleting the Pod without a grace period would still send SIGTERM first.
-func (p *pods) kill(ctx context.Context, name string) (time.Time, error) {
-	pod, err := p.kube.CoreV1().Pods(p.namespace).Get(ctx, name, metav1.GetOptions{})
-	if err != nil {
-		return time.Time{}, err
-	}
-	err = p.onNode(ctx, pod, "pkill", "-KILL", "-f", "--", "--identity="+name)
-	return time.Now(), err
-}
-
-// isolate drops the Pod's traffic to Redis, like a NetworkPolicy in a network that enforces it.
-func (p *pods) isolate(ctx context.Context, name string) (heal func() error, err error) {
-	pod, err := p.kube.CoreV1().Pods(p.namespace).Get(ctx, name, metav1.GetOptions{})
-	if err != nil {
-		return nil, err
-	}
-	rule := []string{"FORWARD", "-s", pod.Status.PodIP, "-p", "tcp", "--dport", "6379", "-j", "DROP"}
-	heal = func() error {
-		return p.onNode(context.Background(), pod, append([]string{"iptables", "-D"}, rule...)...)
-	}
-	return heal, p.onNode(ctx, pod, append([]string{"iptables", "-I"}, rule...)...)
-}
-
 func (p *pods) rollout(ctx context.Context) error {
 	restart := fmt.Sprintf(`{"spec":{"template":{"metadata":{"annotations":{"restarted":%q}}}}}`, time.Now())
 	d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: p.namespace, Name: p.deployment}}
@@ -280,10 +258,7 @@ func (p *pods) evict(ctx context.Context, name string) error {
 }
 
 func (p *pods) close(ctx context.Context) error {
-	if p.stopping != nil {
-		p.stopping()
-		p.readers.Wait()
-	}
+	p.stopReading()
 	var errs []error
 	for _, o := range p.objects {
 		if o.GetNamespace() == "" {

@@ -120,20 +120,11 @@ func (p *processes) add(ctx context.Context) (name string, err error) {
 	p.mu.Unlock()
 	go func() {
 		defer close(r.ended)
-		p.lines.read(out)
+		epoch := p.lines.read(out)
 		_ = r.cmd.Wait()
-		p.lines.end(name, time.Now())
+		p.lines.end(name, epoch, time.Now())
 	}()
-	return name, p.await(ctx, name, "running")
-}
-
-func (p *processes) await(ctx context.Context, name, what string) error {
-	for !p.lines.has(name, what) {
-		if err := sleep(ctx, 10*time.Millisecond); err != nil {
-			return fmt.Errorf("%s has not said that it is %s: %w", name, what, err)
-		}
-	}
-	return nil
+	return name, p.lines.await(ctx, name, "running", time.Time{})
 }
 
 // take removes a replica from those that must be running.

@@ -5,6 +5,7 @@ package kind
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -53,15 +54,31 @@ type story struct {
 	leader *term
 }
 
+// chapter is one step of a story.
+type chapter struct {
+	title string
+	do    func(ctx context.Context) error
+}
+
 func scenario(t *testing.T, name string, servers int) {
 	s := &story{site: newSite(t, name, servers), name: name}
-	feature := features.New(name).
-		Assess("three replicas start", s.step("start", s.begins)).
-		Assess("the leader is asked to end", s.step("delete", s.deleted)).
-		Assess("the leader is killed", s.step("kill", s.isKilled)).
-		Assess("the leader is disconnected from Redis", s.step("isolate", s.isIsolated)).
-		Assess("a rolling update", s.step("rollout", s.isRolledOut)).
-		Assess("the leader's node is drained", s.step("drain", s.isDrained)).
+	s.tell(t, []chapter{
+		{"three replicas start", s.begins},
+		{"the leader is asked to end", s.deleted},
+		{"the leader is killed", s.isKilled},
+		{"the leader is disconnected from Redis", s.isIsolated},
+		{"a rolling update", s.isRolledOut},
+		{"the leader's node is drained", s.isDrained},
+	})
+}
+
+// tell runs the chapters until one fails, and removes the deployment.
+func (s *story) tell(t *testing.T, chapters []chapter) {
+	builder := features.New(s.name)
+	for _, c := range chapters {
+		builder.Assess(c.title, s.step(c.title, c.do))
+	}
+	feature := builder.
 		Teardown(func(ctx context.Context, t *testing.T, _ *envconf.Config) context.Context {
 			t.Logf("what the replicas said:\n%s", s.said())
 			if err := s.close(context.WithoutCancel(ctx)); err != nil {
@@ -219,8 +236,10 @@ func (s *story) isRolledOut(ctx context.Context) error {
 			}
 		}
 	}
-	if s.leader, err = s.said().leader(ctx, before); err != nil {
-		return err
+	for !slices.Contains(young, s.leader.replica) { // the last old Pod may still be ending
+		if _, err := s.next(ctx); err != nil {
+			return err
+		}
 	}
 	var leaderless time.Duration
 	terms := s.said().terms()
@@ -248,6 +267,16 @@ func (s *story) isDrained(ctx context.Context) error {
 		return err
 	}
 	figures.add(s.name, "node drained: from the leader's last work to the next leader's first", s.leader.began.Sub(before.ended))
+	return nil
+}
+
+// until waits until done returns true, or ctx ends.
+func until(ctx context.Context, what string, done func() bool) error {
+	for !done() {
+		if err := sleep(ctx, 100*time.Millisecond); err != nil {
+			return fmt.Errorf("waiting until %s: %w", what, err)
+		}
+	}
 	return nil
 }
 

@@ -6,13 +6,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
-	"sync"
 	"testing"
 	"time"
 
-	discoveryv1 "k8s.io/api/discovery/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/e2e-framework/pkg/envconf"
 	"sigs.k8s.io/e2e-framework/pkg/features"
@@ -56,12 +52,8 @@ func TestServiceSelectsOnlyTheLeader(t *testing.T) {
 // service is the Service that selects the leader.
 type service struct {
 	sidecarSite
-	leader   status
-	unfollow func()
-
-	mu        sync.Mutex
-	endpoints map[string][]string // the Pods that are ready, by EndpointSlice
-	most      []string            // that were ready at the same time
+	endpoints
+	leader status
 }
 
 // status is the answer of a sidecar.
@@ -78,21 +70,18 @@ func (s *service) step(do func(ctx context.Context) error) features.Func {
 		if err := do(bounded); err != nil {
 			t.Fatal(err)
 		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if len(s.most) != 1 {
-			t.Fatalf("the Service led to %q at the same time", s.most)
+		if err := s.checkOnlyOne(); err != nil {
+			t.Fatal(err)
 		}
 		return ctx
 	}
 }
 
 func (s *service) begins(ctx context.Context) error {
-	s.unfollow = func() {}
 	if err := s.start(ctx); err != nil {
 		return err
 	}
-	if err := s.follow(); err != nil {
+	if err := s.follow(s.cluster()); err != nil {
 		return err
 	}
 	return s.next(ctx)
@@ -140,55 +129,4 @@ func (s *service) next(ctx context.Context) error {
 			return fmt.Errorf("the Service leads to %q, and not to one that leads after epoch %d: %w", s.ready(), s.leader.Epoch, err)
 		}
 	}
-}
-
-// follow records which Pods the Service selects, until unfollow.
-func (s *service) follow() error {
-	kube, namespace := s.cluster()
-	// From the API server's cache: with an old etcd, a watch of the latest state times out.
-	options := metav1.ListOptions{LabelSelector: discoveryv1.LabelServiceName + "=leader", ResourceVersion: "0"}
-	w, err := kube.DiscoveryV1().EndpointSlices(namespace).Watch(context.Background(), options)
-	if err != nil {
-		return err
-	}
-	s.endpoints = make(map[string][]string)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		for e := range w.ResultChan() {
-			if slice, ok := e.Object.(*discoveryv1.EndpointSlice); ok {
-				s.note(slice, e.Type != "DELETED")
-			}
-		}
-	}()
-	s.unfollow = sync.OnceFunc(func() { w.Stop(); <-done })
-	return nil
-}
-
-func (s *service) note(slice *discoveryv1.EndpointSlice, exists bool) {
-	var ready []string
-	for _, e := range slice.Endpoints {
-		if exists && e.Conditions.Ready != nil && *e.Conditions.Ready {
-			ready = append(ready, e.TargetRef.Name)
-		}
-	}
-	s.mu.Lock()
-	s.endpoints[slice.Name] = ready
-	s.mu.Unlock()
-	all := s.ready()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(all) > len(s.most) {
-		s.most = all
-	}
-}
-
-func (s *service) ready() (all []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, ready := range s.endpoints {
-		all = append(all, ready...)
-	}
-	slices.Sort(all)
-	return slices.Compact(all)
 }

@@ -28,34 +28,55 @@ type term struct {
 	replica      string
 	epoch        uint64
 	began, ended time.Time // ended is zero while it leads
+	worked       time.Time // for the last time
 }
 
 // timeline has the events of all replicas. Their clocks are those of one machine.
 type timeline struct {
 	mu     sync.Mutex
 	events []event
-	ended  []event // of those that could not say so
-	broken error   // why some of what was said is missing
+	lines  map[string]bool // of the events: an output may be read again from its beginning
+	ended  []event         // of those that could not say so
+	broken error           // why some of what was said is missing
 }
 
-// read records the events of a replica until its output ends.
-func (l *timeline) read(out io.Reader) {
+// read records the events of a replica until its output ends, and returns the epoch of its last term, or 0.
+func (l *timeline) read(out io.Reader) (epoch uint64) {
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		var e event
 		if json.Unmarshal(lines.Bytes(), &e) == nil && e.Event != "" {
-			l.mu.Lock()
-			l.events = append(l.events, e)
-			l.mu.Unlock()
+			l.add(lines.Text(), e)
+			epoch = max(epoch, e.Epoch)
 		}
+	}
+	return epoch
+}
+
+func (l *timeline) add(line string, e event) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.lines == nil {
+		l.lines = make(map[string]bool)
+	}
+	if !l.lines[line] {
+		l.lines[line] = true
+		l.events = append(l.events, e)
 	}
 }
 
-// end records that a replica, and its work, has ended by then. A replica that is killed cannot report it, and one that has lost
-// its lease ends at once.
-func (l *timeline) end(replica string, at time.Time) {
+// end records that the term of a process has ended by then: one that has lost its lease exits without a word. The epoch tells it
+// from the term of a restarted container, which may have begun before the end of the old log was noticed.
+func (l *timeline) end(replica string, epoch uint64, at time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.ended = append(l.ended, event{At: at, Replica: replica, Event: "ended"})
+	l.ended = append(l.ended, event{At: at, Replica: replica, Event: "ended", Epoch: epoch})
+}
+
+// kill records that a replica has got SIGKILL by then.
+func (l *timeline) kill(replica string, at time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ended = append(l.ended, event{At: at, Replica: replica, Event: "killed"})
 }
 
 // breaks records that events of a replica are missing from here on, so the timeline can no longer be judged.
@@ -75,19 +96,30 @@ func (l *timeline) sorted() []event {
 }
 
 func (l *timeline) terms() (terms []*term) {
-	leads := map[string]*term{}
 	for _, e := range l.sorted() {
-		switch t := leads[e.Replica]; {
-		case e.Event == "leading":
-			t = &term{replica: e.Replica, epoch: e.Epoch, began: e.At}
-			leads[e.Replica] = t
-			terms = append(terms, t)
-		case (e.Event == "stopped" || e.Event == "ended") && t != nil:
-			t.ended = e.At
-			delete(leads, e.Replica)
+		if e.Event == "leading" {
+			terms = append(terms, &term{replica: e.Replica, epoch: e.Epoch, began: e.At, worked: e.At})
+			continue
+		}
+		for _, t := range slices.Backward(terms) {
+			if t.replica == e.Replica && (t.epoch == e.Epoch || e.Event == "killed") {
+				t.note(e)
+				break
+			}
 		}
 	}
 	return terms
+}
+
+func (t *term) note(e event) {
+	switch e.Event {
+	case "worked":
+		t.worked = e.At
+	case "stopped", "ended", "killed":
+		if t.ended.IsZero() {
+			t.ended = e.At
+		}
+	}
 }
 
 // check returns an error if two replicas led at the same time, an epoch did not grow, or events are missing.
@@ -106,6 +138,8 @@ func (l *timeline) check() error {
 			return fmt.Errorf("%s leads since %v, and %s still does", t.replica, t.began, before.replica)
 		case before.ended.After(t.began):
 			return fmt.Errorf("%s began to lead %v before %s had ended", t.replica, before.ended.Sub(t.began), before.replica)
+		case before.worked.After(t.began):
+			return fmt.Errorf("%s still worked %v after %s had begun", before.replica, before.worked.Sub(t.began), t.replica)
 		case t.epoch <= before.epoch:
 			return fmt.Errorf("%s leads under epoch %d, %s did before under epoch %d", t.replica, t.epoch, before.replica, before.epoch)
 		}
@@ -126,9 +160,11 @@ func (l *timeline) judge(ctx context.Context) (err error) {
 	}
 }
 
-// has reports whether a replica has reported this event.
-func (l *timeline) has(replica, what string) bool {
-	return slices.ContainsFunc(l.sorted(), func(e event) bool { return e.Replica == replica && e.Event == what })
+// await waits until a replica has reported this event after the given time.
+func (l *timeline) await(ctx context.Context, replica, what string, after time.Time) error {
+	return until(ctx, replica+" says "+what, func() bool {
+		return slices.ContainsFunc(l.sorted(), func(e event) bool { return e.Replica == replica && e.Event == what && e.At.After(after) })
+	})
 }
 
 func (l *timeline) String() string {
