@@ -145,11 +145,11 @@ test-kind: ## the example's manifests end to end in a kind cluster; needs Docker
 	@GO="$(GO)" hack/test-kind.sh $(TESTFLAGS)
 
 .PHONY: test-kind-offline
-test-kind-offline: ## the same without a container registry: builds the nodes too (Debian, root; an hour)
+test-kind-offline: ## the same without a container registry: builds the nodes too (Debian, root; 30 minutes, then 17)
 	@GO="$(GO)" hack/kind/offline.sh hack/test-kind.sh $(TESTFLAGS)
 
 .PHONY: test-kind-processes
-test-kind-processes: redis-server c-compiler ## the same scenarios with processes and a real kube-apiserver
+test-kind-processes: redis-server c-compiler ## the scenarios that need no kubelet, with processes and a real kube-apiserver
 	@GO="$(GO)" SUITE=kind hack/test-envtest.sh $(TESTFLAGS)
 
 BENCHED = $(sort $(dir $(shell grep -rl --include='*_test.go' --exclude-dir=hack '^func Benchmark' .)))

@@ -27,7 +27,7 @@ packages() {
 }
 
 binaries() {
-	echo "building Kubernetes $kubernetes, etcd, CoreDNS, kind and CNI plugins (once: half an hour on two cores)" >&2
+	echo "building Kubernetes $kubernetes, etcd, CoreDNS, kind and CNI plugins (once: a quarter of an hour on two cores)" >&2
 	(cd "$here/../envtest" && "$GO" build -o "$bin/" -ldflags "$kubernetes_flags" \
 		k8s.io/kubernetes/cmd/{kube-apiserver,kube-controller-manager,kube-scheduler,kube-proxy,kubelet,kubeadm,kubectl} &&
 		"$GO" build -o "$bin/etcd" -ldflags '-s -w' go.etcd.io/etcd/server/v3)

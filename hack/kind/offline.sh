@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # offline.sh COMMAND...: starts a kind cluster of three nodes without a container registry, and runs COMMAND, such as
 # hack/test-kind.sh. The nodes are built from Go modules and Debian packages, and kept in a cache folder. Needs root on
-# Debian 12, amd64. The first run takes up to an hour on two cores, later ones two minutes.
+# Debian 12, amd64. The first start takes a quarter of an hour on two cores, later ones a minute.
 #
 # Docker and COMMAND run in a separate network namespace, without access to the networks of this machine.
 set -euo pipefail
