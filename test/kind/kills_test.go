@@ -18,7 +18,7 @@ const medianAfterKill = 2 * time.Second
 // run side by side, since the control mostly waits.
 func TestKills(t *testing.T) {
 	t.Run("or-lease", func(t *testing.T) {
-		k := newKills(t, controller, "kills", 10)
+		k := newKills(t, "or-lease", controller, "kills", 10)
 		t.Parallel()
 		k.tell(t, []chapter{
 			{"one replica starts", k.begins},
@@ -28,7 +28,7 @@ func TestKills(t *testing.T) {
 		})
 	})
 	t.Run("stock", func(t *testing.T) {
-		k := newKills(t, workload{"redlock-stock", controller.deployment, controller.container}, "stock", 3)
+		k := newKills(t, "stock", workload{"redlock-stock", controller.deployment, controller.container}, "stock", 3)
 		t.Parallel()
 		k.tell(t, []chapter{
 			{"one replica starts", k.begins},
@@ -52,9 +52,9 @@ type crash struct {
 	fromKill, fromStart time.Duration // to the next leader; the start is that of the killed container's new process
 }
 
-func newKills(t *testing.T, w workload, overlay string, count int) *kills {
+func newKills(t *testing.T, name string, w workload, overlay string, count int) *kills {
 	p := newPods(t, w, overlay)
-	return &kills{story: &story{site: p, name: overlay}, t: t, pods: p, count: count}
+	return &kills{story: &story{site: p, name: name}, t: t, pods: p, count: count}
 }
 
 func (k *kills) isFast(replicas int, victim string) func(context.Context) error {

@@ -61,7 +61,7 @@ type table struct {
 func (t *table) add(name, what string, d time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.rows = append(t.rows, fmt.Sprintf("| %-8s | %-85s | %9.1f ms |", name, what, float64(d.Microseconds())/1000))
+	t.rows = append(t.rows, fmt.Sprintf("| %-8s | %-86s | %9.1f ms |", name, what, float64(d.Microseconds())/1000))
 }
 
 func (t *table) print() {

@@ -52,6 +52,9 @@ func (o *orLease) beginsWithService(ctx context.Context) error {
 	if err := o.begins(ctx); err != nil {
 		return err
 	}
+	if err := o.awaitMark(ctx); err != nil { // the replicas may be ready, and one may lead, before Redis is
+		return err
+	}
 	return o.service.follow(o.pods.kube, o.pods.namespace)
 }
 
