@@ -145,7 +145,7 @@ test-kind: ## the example's manifests end to end in a kind cluster; needs Docker
 	@GO="$(GO)" hack/test-kind.sh $(TESTFLAGS)
 
 .PHONY: test-kind-offline
-test-kind-offline: ## the same without a container registry: builds the nodes too (Debian, root; 30 minutes, then 17)
+test-kind-offline: ## the same without a container registry: builds the nodes too (Debian, root; 30 minutes, then 13)
 	@GO="$(GO)" hack/kind/offline.sh hack/test-kind.sh $(TESTFLAGS)
 
 .PHONY: test-kind-processes
