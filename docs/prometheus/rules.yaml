@@ -1,5 +1,5 @@
 # Alerts for elections (election.Config.Registerer) and for leases (package redlockprom). Thresholds are those of the default
-# durations: LeaseDuration 15 s, RenewDeadline 10 s, RetryPeriod 2 s, OperationTimeout 500 ms. docs/monitoring.md says what to do.
+# durations: LeaseDuration 15 s, RenewDeadline 10 s, RetryPeriod 2 s, OperationTimeout 500 ms. docs/operating.md says what to do.
 groups:
   - name: leader-election
     rules:

@@ -22,7 +22,7 @@ const (
 	rulesFile     = "../../docs/prometheus/rules.yaml"
 	rulesTestFile = "../../docs/prometheus/rules_test.yaml"
 	dashboardFile = "../../docs/grafana/redlock.json"
-	page          = "../../docs/monitoring.md"
+	page          = "../../docs/operating.md"
 )
 
 // rule is an alert.
@@ -156,7 +156,7 @@ func TestPageExplainsEveryAlert(t *testing.T) {
 		}
 	}
 	if alerts = slices.Compact(alerts); !slices.Equal(explained, alerts) {
-		t.Errorf("docs/monitoring.md explains %q, and the alerts are %q", explained, alerts)
+		t.Errorf("docs/operating.md explains %q, and the alerts are %q", explained, alerts)
 	}
 }
 
