@@ -1,10 +1,3 @@
-// Package cronjob runs scheduled jobs on one of several replicas, once for each tick, through deployments and outages.
-//
-// A tick is known by its scheduled time, and Redis keeps the last run. So neither the clocks of the replicas nor their
-// start times matter. Each run has a lease of its own, so runs of a job do not overlap.
-//
-// A tick runs again if the end of its run was not recorded, and a paused process can write after its lease has ended. For effects
-// that must happen exactly once, store the tick and the fencing token in the same transaction. docs/cron.md has all rules.
 package cronjob
 
 import (
@@ -25,92 +18,129 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Schedule gives the ticks of a job. Use Parse or Every, or write your own.
+// Schedule gives the ticks of a job. Use [Parse] or [Every], or write your own.
 type Schedule interface {
-	// Next returns the first tick after a time, or the zero Time if there is none. It must not depend on anything else.
+	// Next returns the first tick after a time, or the zero Time if there is none. It must not depend on anything else. A job whose
+	// schedule has no more ticks does nothing, once its last tick has run or was missed.
 	Next(time.Time) time.Time
 }
 
-// Every is a Schedule that ticks at an interval, counted from the first start of the job on any replica.
+// Every is a Schedule that ticks at an interval. It counts from the first start of the job on any replica, or from a recent
+// Job.Since. Restarts, suspensions and triggered runs do not shift the ticks.
 type Every time.Duration
 
 // Next implements Schedule.
 func (e Every) Next(t time.Time) time.Time { return t.Add(time.Duration(e)) }
 
-// Job is a function and its schedule. Name, Schedule and Run are required.
+// Job is a function and its schedule. Name, Schedule and Run are required. Give all replicas the same Job.
 type Job struct {
-	// Name identifies the job on all replicas.
+	// Name identifies the job on all replicas. No election in the same namespace may have this name.
 	Name string
 
+	// Schedule gives the ticks. If replicas differ in it, as during a rollout, the schedule that was set last counts for as long as a
+	// replica has it. See docs/jobs.md#a-changed-schedule.
 	Schedule Schedule
 
-	// TimeZone is that of the times that Schedule and Run get. Give all replicas the same. Default: time.Local.
+	// TimeZone is the zone in which the Schedule is read, and in which Run gets its tick. Replicas with different zones have different
+	// schedules, so set it if the zones of your machines may differ. Default: time.Local.
 	TimeZone *time.Location
 
-	// Run does the work of the tick that was scheduled for this time. fence is higher for each run: send it with every write. The
-	// context ends when the lease is lost (with election.ErrLost), by Stop (with ErrStopped), at the Timeout, and after the
-	// TerminationGracePeriod. A run that fails or panics is not repeated without Retries, and the text of its error is stored in Redis.
+	// Run does the work of the tick that was scheduled for this time. fence is higher for each run: send it with every write, so that
+	// your database can refuse the late write of an earlier run.
+	//
+	// The context ends when the lease is lost (with the cause election.ErrLost), after Scheduler.Stop (with ErrStopped), at the
+	// Timeout, and when the TerminationGracePeriod of a stopping replica has passed.
+	//
+	// A run that returns an error has failed, and the text of the error is stored in Redis. A panic is a failure too: the log has its
+	// stack, and the process goes on. But a run is interrupted, and not failed, if it returns an error because its replica is stopping
+	// or has lost the lease. Retries applies to failed runs, and BackoffLimit to interrupted ones.
 	Run func(ctx context.Context, scheduled time.Time, fence uint64) error
 
-	// StartingDeadline is how late a tick may begin. Of several that are due, only the latest runs. Default: 1h.
+	// StartingDeadline is how late a tick may begin, for example after an outage. A tick that is later is reported as missed. If
+	// several ticks are due, only the latest runs. Raise it if a late run is better than none. The wait for a lock delay after a
+	// restart of Redis does not count. Default: 1h.
 	StartingDeadline time.Duration
 
-	// Timeout ends the context of a run. The lease is held until Run has returned: see Scheduler.Check. Default: none.
+	// Timeout ends the context of a run after this time. If Run then returns an error, the run has failed. The lease is held until Run
+	// has returned, so a run that ignores its context blocks the job: see Scheduler.Check. Default: none.
 	Timeout time.Duration
 
-	// BackoffLimit is how often a tick is taken over after its process has died, stopped or lost the lease. Default: 3.
+	// BackoffLimit is how often a tick is taken over after its run was interrupted, because its process has died, stopped or lost the
+	// lease. After that the tick counts as failed. It also counts as failed if its StartingDeadline has passed and a later tick is due.
+	//
+	// The job itself may be what kills its processes, so takeovers after a death back off. With the default LeaseDuration, the first
+	// comes when the lease has expired, within 30s. The second comes at least 60s after the start of the previous attempt, and the
+	// third at least 120s after it. Default: 3.
 	BackoffLimit int
 
-	// AtMostOnce counts such a tick as failed instead.
+	// AtMostOnce turns takeovers off: a tick whose run was interrupted counts as failed. Set it if a second run would do more harm than
+	// none. The tick is then lost even if its process dies just after it has recorded the start. AtMostOnce cannot be combined with
+	// BackoffLimit or Retries.
 	AtMostOnce bool
 
-	// Retries is how often a run that has failed is repeated, with the same tick. Retries end when a later tick runs. Default: 0.
+	// Retries is how often a failed run is repeated, with the same tick, on any replica. When a later tick or a triggered run begins,
+	// the remaining retries are dropped. Every failed run is logged and counted, even if a retry succeeds. Default: 0.
 	Retries int
 
-	// RetryDelay is the time before the first retry. It doubles with each further one, to 32 times as much at most. Default: 10s.
+	// RetryDelay is the time before the first retry. It doubles with each further retry, up to 32 times this value. Default: 10s.
 	RetryDelay time.Duration
 
-	// Spread delays every run by the same part of this time, which follows from the job's name. Then many jobs with one schedule do not
-	// begin together. Run still gets the tick, and the StartingDeadline counts from the end of the delay. Default: none.
+	// Spread keeps many jobs with one schedule from beginning together. It delays every run of this job by a fixed time, which is less
+	// than Spread and follows from the job's name. With a Spread of 10m, one job of 03:00 may always run at 03:02, and another at 03:07.
+	// Run still gets the tick, and the StartingDeadline counts from the end of the delay. Default: none.
 	Spread time.Duration
 
-	// Since is when the job came to exist, such as the creation time of its resource. What a former job with this name has run or
-	// missed before then does not count. Give all replicas the same. Optional.
+	// Since is when the job came to exist, such as the creation time of its resource. The job ignores all that a former job with this
+	// name has stored before then, even if no replica saw its deletion. With a Since, Scheduler.Forget ends the job on all replicas.
+	//
+	// If a replica first gets the job within the StartingDeadline after Since, the ticks count from Since, so none is lost while the
+	// resource is on its way. The price is that a replica may repeat the latest tick of so young a job, if Redis loses the last run and
+	// no replica remembers it. Default: none, and the ticks count from when a replica first has the job.
 	Since time.Time
 
-	// Suspend skips the ticks, which do not count as missed. A run that has begun ends normally. Give all replicas the same.
+	// Suspend makes the job skip its ticks, which do not count as missed. A run that has begun ends normally. Use it for a field of a
+	// resource: unlike Scheduler.Suspend, it needs no call to Redis, and Scheduler.Resume does not end it.
 	Suspend bool
 }
 
 // Config configures a Scheduler. Only Manager is required.
 type Config struct {
+	// Manager is the connection to the Redis that all replicas share. Package connect makes one from an address.
 	Manager *redlock.Manager
 
-	// Namespace keeps the jobs of different programs apart.
+	// Namespace keeps the jobs of different programs apart in one Redis. The command redlock takes it as -n. Default: none.
 	Namespace string
 
-	// Identity is the name of this replica in the runs of a job. Default: the host's, with some random letters.
+	// Identity is the name of this replica in the runs of a job. Default: the host's name, with some random letters.
 	Identity string
 
-	// LeaseDuration is the time after which the run of a process that has died is taken over. An outage of Redis may end a run if
-	// it lasts for two thirds of that. Default: 30s.
+	// LeaseDuration is how long the lease of a run lasts if it is not renewed. It does not limit the length of a run. The run of a
+	// process that has died is taken over after this time, and runs pause for as long after a restart of Redis. A shorter one makes
+	// both waits shorter, but an outage of Redis may end a run if it lasts for two thirds of the LeaseDuration. Default: 30s.
 	LeaseDuration time.Duration
 
-	// TerminationGracePeriod is how long runs may continue after the Scheduler was told to stop. Default: 20s.
+	// TerminationGracePeriod is how long runs may continue after the context of Scheduler.Run has ended. Then their contexts end too,
+	// and another replica repeats them. Keep it below the time that the process gets to stop, which is 30s by default in a Pod.
+	// Otherwise the process is killed, and the takeover waits until the lease has expired. Default: 20s.
 	TerminationGracePeriod time.Duration
 
-	// FenceFloor returns a number that the next fencing token of a job must exceed. See redlock.WithFenceFloor.
+	// FenceFloor returns the highest fencing token that your data has accepted from a job. The next token exceeds it, even if Redis
+	// has lost its counter. It is called before each attempt to take the job's lease, and the job does not run while it returns an
+	// error. Default: none, and only Redis counts.
 	FenceFloor func(ctx context.Context, job string) (uint64, error)
 
 	// OnChange is called with the name of a job whose Status may have changed, on whichever replica: when a run begins or ends, when
 	// the job is suspended, resumed, triggered or rescheduled, and when its Problem changes. Use it to wake a reconciler. Calls come
 	// one after the other while Run runs, and delay no job. Each must return when ctx ends.
+	//
+	// The start of a run on another replica can take about a second to be noticed, and a job that becomes overdue up to a minute. An
+	// outage of Redis between two ticks causes no call. Default: none.
 	OnChange func(ctx context.Context, job string)
 
 	// Logger gets failed runs and missed ticks as errors, and each run at level 1. Default: the logger of package slog.
 	Logger logr.Logger
 
-	// Registerer gets the metrics while Run runs. Default: no metrics.
+	// Registerer gets the metrics of each job while Run runs. docs/operating.md#metrics lists them. Default: no metrics.
 	Registerer prometheus.Registerer
 }
 

@@ -68,9 +68,11 @@ func (s *Scheduler) checkIsStored(ctx context.Context, keys candidate.Keys) erro
 // ErrRunning is the error of Forget while a replica runs the job.
 var ErrRunning = runs.ErrRunning
 
-// Forget is Remove, and also deletes the job's runs and requests from Redis. Three small keys stay, so that its fencing tokens keep
-// growing if the name comes back. If the job has a Since, the other replicas end it too. Otherwise call Forget on every replica: one
-// that still has the job begins it anew.
+// Forget is Remove, and also deletes the job's last run, its history, and any suspension or trigger from Redis. Three small keys
+// stay: :fence and :term keep the fencing tokens growing if the name comes back, and :last-run says that the job was forgotten.
+//
+// If the job has a Since, the other replicas end it too. Otherwise call Forget on every replica, because a replica that still has
+// the job begins it anew. The command redlock forget never ends a job: all replicas that have it begin it anew, even with a Since.
 //
 // While a replica runs the job, the error is ErrRunning. Call Forget again later, as after any other error. Stop ends the run sooner.
 func (s *Scheduler) Forget(ctx context.Context, name string) error {

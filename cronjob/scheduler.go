@@ -46,7 +46,8 @@ func New(cfg Config, jobs ...Job) (*Scheduler, error) {
 }
 
 // Set adds a job, or replaces the one with its name, on this replica. It does no I/O, and may be called before or during Run. A run
-// in progress ends normally, and a new schedule counts from now. Setting the same job again changes nothing, and after an error the former job stays.
+// in progress ends normally, and a new schedule counts from now. Setting the same job again changes nothing. After an error, the
+// former job stays.
 func (s *Scheduler) Set(j Job) error {
 	if err := j.complete(); err != nil {
 		return fmt.Errorf("cronjob: job %q: %w", j.Name, err)

@@ -11,17 +11,19 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Status is the state of a job. All replicas that have the same job read the same one.
+// Status is the state of a job. All replicas that have the same job read the same one. Only the Problem can differ, for example if
+// Config.FenceFloor fails on one replica.
 type Status struct {
-	Running   bool
+	Running   bool // a run is in progress, on any replica
 	Suspended bool // by Suspend or by Job.Suspend
 	Triggered bool // Trigger was called, and that run has not begun
 
 	NextTick    time.Time // zero if the job is suspended, or its schedule has ended
-	LastTick    time.Time // that the last run has got; zero before the first
+	LastTick    time.Time // the tick of the last run; zero before the first
 	LastSuccess time.Time // the end of the last run that succeeded
 
 	// Problem tells people why the job is not running as scheduled, or why its last run has failed. It is "" if all is well.
+	// docs/jobs.md#a-job-that-does-not-run lists the causes.
 	Problem string
 
 	// Runs are the last runs, the oldest first: about 100, of the last 30 days. Without the history, it has only the last one.
@@ -30,7 +32,7 @@ type Status struct {
 
 // Run is one call of a job's function. Its times are by the clock of its replica.
 type Run struct {
-	Fence    uint64
+	Fence    uint64 // its fencing token
 	Identity string // of the replica
 	Start    time.Time
 	End      time.Time // zero while it runs, and if it is unknown
@@ -51,7 +53,7 @@ const (
 )
 
 // Status reads the state of a job from Redis. The Scheduler need not have the job, nor run. If no replica has the job, the
-// Status is empty. Config.OnChange tells when to read it again.
+// Status is empty. While Redis is away, Status returns an error. Config.OnChange tells when to read it again.
 func (s *Scheduler) Status(ctx context.Context, name string) (Status, error) {
 	status, err := s.readStatus(ctx, name)
 	if err != nil {

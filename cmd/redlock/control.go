@@ -12,7 +12,8 @@ import (
 const controlHelp = `
 
 This works for jobs of the Go package cronjob, on all their replicas. Jobs of redlock run --once,
-of robfig/cron and of gocron do not obey it, nor do replicas of earlier releases.`
+of robfig/cron and of gocron do not obey it, nor do replicas of earlier releases. The Redis user
+needs the rights to the keys {NAMESPACE/NAME}*.`
 
 func newSuspendCommand(g *globals) *cobra.Command {
 	return g.withJob(suspend, &cobra.Command{
@@ -20,7 +21,8 @@ func newSuspendCommand(g *globals) *cobra.Command {
 		Short: "Let a job skip its ticks until it is resumed",
 		Long: `Let a job skip its ticks until redlock resume. They do not count as missed. A run that has
 begun ends normally, unless redlock stop ends it. Redis keeps the suspension, so it outlasts a
-deployment.` + controlHelp,
+deployment. It is no error if the job is suspended already. The exit code is 1 for an unknown
+name, an election, and a job that does not obey.` + controlHelp,
 		Example: `  redlock suspend invoices -n billing`,
 	})
 }
@@ -30,7 +32,8 @@ func newResumeCommand(g *globals) *cobra.Command {
 		Use:   "resume NAME",
 		Short: "End the suspension of a job",
 		Long: `End what redlock suspend has begun. The job goes on with its next tick, and catches nothing up.
-A job that its own program suspends, with Job.Suspend, stays suspended.` + controlHelp,
+A job that its own program suspends, with Job.Suspend, stays suspended. It is no error if the job
+is not suspended.` + controlHelp,
 		Example: `  redlock resume invoices -n billing`,
 	})
 }
@@ -42,7 +45,8 @@ func newTriggerCommand(g *globals) *cobra.Command {
 		Long: `Let one replica run a job now, or when the run in progress has ended, even if the job is
 suspended. That moves no tick. Several triggers before the run begins give one run.
 
-The command does not wait for the run: see redlock status or redlock history.` + controlHelp,
+The command does not wait for the run: see redlock status or redlock history. The exit code is 1
+for an unknown name, an election, and a job that does not obey.` + controlHelp,
 		Example: `  redlock trigger invoices -n billing`,
 	})
 }

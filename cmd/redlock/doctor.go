@@ -26,8 +26,25 @@ flags that suit this Redis. Give it the --volatile, --address-ttl and --replica-
 candidates. With a NAME it also checks whether the Redis user has the rights that
 candidates of this election need.
 
-It disturbs no election and leaves no key. If it finds a problem, the exit code is 1. It also
-says which checks Redis refused.`,
+It disturbs no election and leaves no key. If it finds a problem, the exit code is 1. Notes do
+not change the exit code. It also says which checks Redis refused: a user that has only the
+rights of a candidate cannot make all of them.
+
+The trial term uses the scripts of the candidates, so it finds a full Redis, and a command that
+scripts may not call. Its keys begin with {NAMESPACE/NAME}:doctor:, or without a NAME with
+redlock:doctor:. On a Cluster it tests only one primary: with a NAME, that of the election.
+
+With a NAME, doctor also runs scripts on the election's own keys, and subscribes to its channel.
+If the lease is free, one script takes and releases it in a single step, which no candidate can
+see. doctor does not try the writes that would disturb a leader. It asks the ACL whether they are
+allowed, which needs Redis 7.
+
+doctor tries a command before it recommends it. So it offers --replica-acks only if the server
+has WAIT, and it tells a missing right from a missing command. If the address of one server leads
+to a Cluster, doctor connects again as to a Cluster. The flags that it prints then begin with the
+address that has worked.
+
+In JSON and YAML, "setup" has these "flags" and the "risk" that remains, beside "kind" and "advice".`,
 		Example: `  redlock doctor --redis redis-a:6379 --redis redis-b:6379 --redis redis-c:6379
   redlock doctor nightly --user elector --password-file password -o json`,
 		Args:              cobra.MaximumNArgs(1),

@@ -25,7 +25,8 @@ keep growing if the name comes back.
 
 A replica or a crontab that still has the job begins it anew, and a suspension has ended then.
 
-This works for every kind of job, but not during a run or a lock delay, and not for an election.`,
+This works for every kind of job. The exit code is 1 during a run or a lock delay, and for an
+election or an unknown name. The Redis user needs the same rights as a job in Go.`,
 		Example: `  redlock forget invoices -n billing`,
 		PreRun: func(cmd *cobra.Command, _ []string) {
 			if !cmd.Flags().Changed("log-level") { // taking the lease logs advice that is meant for candidates

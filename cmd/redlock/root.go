@@ -17,10 +17,28 @@ or in a configuration file. For --password-file FILE, set REDLOCK_PASSWORD_FILE=
 line "password-file: FILE". Flags override variables, and variables override the file.
 
 REDLOCK_REDIS and "redis" in the file take several addresses, separated by spaces or commas.
+The file is YAML, and may use anchors and aliases. Write a name that looks like a number or a
+boolean in quotes, as in: namespace: "2026"
 
 Passwords come from REDLOCK_PASSWORD, from --password-file, or from the URL in
 REDLOCK_REDIS or in the configuration file. They are refused on the command line, where
-other users could read them.`
+other users could read them, and are never logged.
+
+If a password lands in the wrong argument, errors and logs show *** in its place. redlock
+recognizes URLs, user:password@host and password=text, but cannot tell a password that stands
+alone from a name. Results on standard output hide only the password of a URL among the arguments.
+
+Control characters and invisible characters in a name or an identity never reach the terminal.
+JSON and YAML escape them, and parse to the original text. A table shows a replacement character,
+or a space for the line breaks and tabs in the error of a job.
+
+redlock refuses input above these limits, with exit code 64:
+
+  configuration file  1 MiB, 10,000 values and 16 levels, also with its aliases expanded
+  a name or a flag    16 KiB, except for --redis
+  --advertise         4 KiB
+  names for ui        10,000
+  doctor --samples    1,000,000`
 
 const exitCodes = `
 Exit codes:
@@ -29,10 +47,11 @@ Exit codes:
   64        wrong flags, arguments or settings
   65        the key does not belong to an election
   69        too few Redis nodes answer, or they keep refusing the lease of run --once
-  75        another machine leads, and --no-wait was given or --wait has passed
+  75        run --once gave up, because another machine leads or --health-url does not pass
   79        run --once: the lease was lost while the command ran
   126, 127  run: the command cannot be started, or does not exist
   128+n     signal n ended redlock or its command
+  141       the pipe that redlock or its command wrote to was closed
   other     run: the exit code of the command
 `
 

@@ -19,30 +19,72 @@ Start this on several machines: one of them runs the command, and the others wai
 command ends or its machine dies, another machine runs it, again and again. With --once, for
 cron, the command runs once.
 
-The environment of the command has REDLOCK_EPOCH, a number that grows with every run,
-REDLOCK_LEASE and REDLOCK_IDENTITY. No lease can stop a write that is in progress when the
-lease ends. So send the epoch with every write, and refuse a lower one than the highest so far.
+All machines must write NAME and the namespace alike. White space, quotes or invisible characters
+around them are refused. "prod/job" is another election than "job -n prod", and causes a warning.
 
-The lease is held until the command and all processes that it started have ended. The command
-uses the standard input, output and terminal of redlock, and gets its signals.
+The command gets three environment variables:
 
-If the lease cannot be renewed, the command gets SIGTERM after two thirds of the lease's
-duration, and SIGKILL before another machine can lead. This also works if redlock itself is
-killed or stopped. If the lease was deleted, the command is killed when the next renewal fails.
+  REDLOCK_EPOCH     a number that grows with every run
+  REDLOCK_LEASE     NAME with its namespace, such as prod/importer
+  REDLOCK_IDENTITY  the name of this machine in redlock status
+
+No lease can stop a write that is in progress when the lease ends. So send the epoch with every
+write, and refuse a lower one than the highest so far.
+
+Jobs:
 
 --once is for jobs that several machines start at the same time. A machine skips the command
-if a run on any machine began less than --within before redlock was started here, or later. A
-run counts if the command exited, with any exit code but 75 (EX_TEMPFAIL). If redlock had told it
-to end, the run counts only with exit code 0. Otherwise the next machine runs the command. Use a
-different NAME for each job.
+if a run on any machine began less than --within before redlock was started here, or later.
+--within may be up to 30 days. With --within 0, every machine runs the command, one after the
+other. Use a different NAME for each job.
 
---no-wait implies --once. It also implies --within 0, unless --once or --within is given.
+A run counts if the command exited, with any exit code but 75 (EX_TEMPFAIL). If redlock had told
+it to end, the run counts only with exit code 0. Otherwise the next machine runs the command.
+
+A machine that waits for the run of an earlier tick says so on standard error. When --wait has
+passed, the exit code is 75 if another machine still leads, and 69 if Redis is away or refuses
+the lease.
+
+--no-wait implies --once. It also implies --within 0, unless --once or --within is given. After
+a restart of Redis, a run may wait for one --lease-duration, even with --no-wait.
+
+Priorities:
 
 With --priority, the machine with the highest number runs the command. When it has been there
 for --lease-duration, the command on another machine ends as after redlock step-down. That
-would interrupt a job and run it again, so --once and --no-wait refuse a priority.
+would interrupt a job and run it again, so --once and --no-wait refuse a priority. If a variable
+or the configuration file sets one, add --priority 0. A priority is a whole number from
+-2147483648 to 2147483647.
 
-In a terminal, Ctrl-C reaches the command directly. To end redlock from elsewhere, send SIGTERM.`
+How the command ends:
+
+The lease is held until the command and all processes that it started have ended. Processes that
+outlast the command get SIGTERM after a second, and SIGKILL after --grace.
+
+If the lease cannot be renewed, the command gets SIGTERM after two thirds of the lease's
+duration, and SIGKILL before another machine can lead. If the lease was deleted, the command is
+killed when the next renewal fails. A short pause of redlock, as under a CPU limit, ends nothing.
+
+The parent of the command, lease-watchdog, sends these signals. So they also come if redlock is
+killed or stopped. If the watchdog is killed, redlock ends the command at once. If both are killed
+at the same moment, Linux ends the command, but not the processes that it started. In a systemd
+service or a container, all of them end.
+
+On macOS the watchdog misses a process that has left the process group and whose parent has
+ended. In a terminal on macOS, it misses every process whose parent has ended.
+
+Signals and pipes:
+
+The command uses the standard input, output and terminal of redlock, and gets its signals. In a
+terminal, Ctrl-C reaches the command directly. To end redlock from elsewhere, send SIGTERM. While
+redlock waits for its turn, SIGHUP ends it only if it runs in a terminal. Ctrl-Z stops both the
+command and redlock, so the lease is not renewed meanwhile.
+
+A closed pipe leaves no lease behind, and the command gets SIGPIPE as it would without redlock.
+If redlock cannot write its log, it ends the command as after redlock step-down, releases the
+lease, and exits with 141. With --once or --no-wait, the log is dropped instead, and the job goes
+on. If the command fails while its standard output is a closed pipe, redlock exits with the
+command's code instead of starting it again.`
 
 const defaultWithin = 30 * time.Second
 

@@ -51,7 +51,9 @@ the rights to list and patch Pods. POD_NAME and POD_NAMESPACE name the Pod; the 
 name and the namespace of the ServiceAccount.
 
 Whatever --listen says, POST requests are accepted only over the loopback interface, and the lease is
-kept only for readers that use it.`
+kept only for readers that use it.
+
+If the log goes to a pipe that is closed, the sidecar stops in order, releases the lease, and exits with 141.`
 
 func newSidecarCommand(g *globals) *cobra.Command {
 	var listen, label, healthURL string

@@ -28,14 +28,24 @@ Jobs have a table of their own:
 
   STATE     idle, running or suspended; "triggered" while a trigger waits; "not renewed" if the
             process of a run has missed a renewal
-  NEXT RUN  the next tick or retry; known only for jobs of the Go package cronjob
-  RESULT    of the last run, or why the job does not run as scheduled
+  NEXT RUN  the next tick plus the job's Spread, or a retry if that comes first; known only for
+            jobs of the Go package cronjob. A suspended job has no next tick
+  RESULT    of the last run, or why the job does not run as scheduled. A job is overdue a minute
+            after its next run was due
 
-With Redlock it also shows the state of each node, and since when a node does not answer.
-For this, status, step-down, run and sidecar record a silent node on the others.
+A new job of package cronjob is listed at once, even while a lock delay keeps it from running. If
+an election has the name of a job, that name is in both tables.
+
+In JSON and YAML, RANK is "priority", "pinned" and "unable", each left out if it is 0 or false. A
+job has "lastRun", in which STATE is "running", "suspended" and "triggerWaits", NEXT RUN is
+"nextRun", and RESULT is "result", "bad" and "reason".
+
+With Redlock it also shows the state of each node, and since when a node does not answer. For
+this, status, step-down, run and sidecar write the key redlock:silent:ADDRESS on the nodes that
+do answer. Without the right to write that key, status only shows which node is silent.
 
 Without NAME it scans the keys of the server for ten seconds at most. A group of shards is one
-row of the table; give its name for its members and shards.`
+row of the table; give its name for its members and shards. JSON and YAML list each shard.`
 
 func newStatusCommand(g *globals) *cobra.Command {
 	var o output

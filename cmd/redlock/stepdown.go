@@ -34,7 +34,12 @@ duration, 15s by default. The command says so. To prevent that, name the next le
 it is then pinned, and keeps its whole term against any priority, unless it becomes unable to
 work. Priorities count again when that term ends, for example by another step-down.
 
-A job in Go has no leader: redlock stop ends its run, and redlock suspend skips its ticks.
+--to reserves the released lease for 0.3 lease durations, 4.5s by default. If that candidate does
+not come in time, anybody may lead, and the exit code is 1. --to works only if the leader releases
+its lease, and if all candidates have the rights for the lock delay. It does not move shards.
+
+A job in Go has no leader: redlock stop ends its run, and redlock suspend skips its ticks. A
+command of redlock run --once can be asked to step down while it runs.
 
 The Redis user must be allowed to write the lease.`,
 		Example: `  redlock step-down nightly

@@ -18,7 +18,8 @@ is neither taken over nor retried. A retry or a trigger that waits is withdrawn.
 as usual: redlock suspend skips them.
 
 The run is told by the end of its context, and the command does not wait until it has returned:
-see redlock watch. It is no error if nothing is running.
+see redlock watch. It is no error if nothing is running. The exit code is 1 for a job or a run
+that does not obey.
 
 This is not redlock step-down, which is for an election: there another candidate goes on with
 the work.` + controlHelp,

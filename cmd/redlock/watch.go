@@ -26,7 +26,8 @@ when the lease of a leader that died expires. The same leader is shown again whe
 what it advertises changes. Nothing is shown while Redis cannot be reached.
 
 For a job it shows when a run begins, and how it ends. A run of less than a second may show only
-with its end.`,
+with its end. In JSON, "identity" is empty while no run is in progress, and "lastRun" is as in
+redlock status.`,
 		Example: `  redlock watch nightly
   redlock watch billing -n prod -o json | while read -r change; do notify "$change"; done`,
 		Args:              cobra.ExactArgs(1),
