@@ -20,13 +20,18 @@ import (
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
-// Manager is a controller-runtime manager.
+// Manager is a controller-runtime manager whose election uses Redis. [Config.NewManager] builds it. Pass it wherever a ctrl.Manager
+// is expected.
 type Manager struct {
 	manager.Manager
 
-	// Redis and Lock are nil without the address of a Redis. Other elections and jobs may use Redis until Start returns.
+	// Redis is the connection of the election. Other elections, locks and jobs may use it until Start returns. It is nil without an
+	// address of Redis.
 	Redis *connect.Connection
-	Lock  *resourcelock.Lock
+
+	// Lock is what the manager's elector holds. It tells the identity of this replica, and the epoch of its term. It is nil without an
+	// address of Redis.
+	Lock *resourcelock.Lock
 
 	ready       *readiness
 	events      *events
@@ -37,11 +42,57 @@ type Manager struct {
 	saysPlain   sync.Once // that FencedClient has no epochs
 }
 
-// NewManager is ctrl.NewManager with an election in Redis, if there is an address. It then turns LeaderElection on, ends the
-// contexts of all Runnables when the lease is lost, prefers replicas that reach the API server, serves the metrics of the
-// election, and adds the readiness check "redis-election", which fails until this replica has once shown that it could lead.
+// NewManager replaces ctrl.NewManager. It reads the environment variables, and logs which kind of election it uses. Without an address
+// of Redis, it builds the manager as ctrl.NewManager does. The rest of this comment describes a manager with an address.
 //
-// From then on go-redis logs to the manager's logger, for all its clients in the process, unless you call redis.SetLogger.
+// In Reconcile and in other Runnables, [election.EpochFrom] returns the epoch of the term, also with Redlock. When the lease is lost,
+// the contexts of all Runnables end with the cause [election.ErrLost].
+//
+// # The election fields of the options
+//
+//   - LeaderElection is always turned on.
+//   - LeaderElectionID is required, and LeaderElectionNamespace is required outside of a Pod. Both name the election, as with a Lease.
+//   - LeaderElectionReleaseOnCancel lets the next replica lead within milliseconds of a shutdown. Without it, that replica waits until
+//     the lease has expired.
+//   - LeaseDuration, RenewDeadline and RetryPeriod mean the same as with a Lease, and default to 15s, 10s and 2s. Flags and variables
+//     override them: see [Config.BindFlags].
+//   - LeaderElectionConfig gives the cluster and the user for the Kubernetes Lease, for the events and for the Pod's label.
+//   - LeaderElectionLabels go on the Kubernetes Lease, if there is one. Redis has no labels: use [Config.Advertise].
+//   - LeaderElectionResourceLock is ignored, because client-go knows only leases.
+//   - LeaderElectionResourceLockInterface is refused.
+//   - EventBroadcaster does not get the events of the election.
+//
+// Elected, the warm-up of controllers and the metric leader_election_master_status work as with a Lease.
+//
+// # Readiness
+//
+// The readiness check "redis-election" fails until this replica has once shown that it could lead. So a rollout stops if Redis refuses
+// the replica's password or its commands, or if the replica needs the Kubernetes Lease and may not update it. With OrLease, a replica
+// gets ready while it cannot reach Redis. With Redis alone it does not. A later outage never makes a replica unready, so its webhooks
+// stay in service.
+//
+// Readiness does not wait for the cache, because the cache may need your conversion webhook, which gets requests only when its Pod is
+// ready. For the same reason, readiness waits for an answer of [Config.FenceFloor] only in a manager without webhooks.
+//
+// # The check of the API server
+//
+// Every RetryPeriod, each replica asks the API server for /livez, over the connection that its controllers use. The request needs no
+// rights. It fails without an answer, with a status of 500 or more, and with 401, which means that the replica's credentials are
+// refused. After [Config.FailureThreshold] failures in a row the replica cannot work, and a leader makes way for one that can.
+//
+// An API server can hang on its open connections, while a new connection would reach another server. So the manager closes a
+// connection on which a request for /livez or for the Lease has had no answer for two thirds of the LeaseDuration. Its clients then
+// connect again.
+//
+// # Metrics, events and logs
+//
+// The manager serves the metrics of the election with its others: see docs/operating.md#metrics.
+//
+// It records the events "became leader" and "stopped leading", which needs the right to create events. Without that right it logs one
+// line, and works as usual.
+//
+// The election logs to the manager's logger, under the name "redlock". go-redis logs there too, as "redlock.go-redis". It has one
+// logger for all its clients in the process, so that includes your own clients. To choose another, call redis.SetLogger in main.
 func (c Config) NewManager(cluster *rest.Config, o manager.Options) (*Manager, error) {
 	m := new(Manager)
 	if err := m.build(c, cluster, o); err != nil {

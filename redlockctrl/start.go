@@ -16,8 +16,16 @@ import (
 // not wait for its TTL.
 const lossGrace = 250 * time.Millisecond
 
-// Start runs the manager, and then closes the connection to Redis. After a loss of the lease it returns election.ErrLost, and waits
-// only 250ms for the Runnables. End the process when it returns: work that ignores its context may still run.
+// Start runs the manager, and then closes the connection to Redis. End the process when it returns, because work that ignores its
+// context may still run.
+//
+// When ctx ends, controller-runtime waits for the Runnables for up to GracefulShutdownTimeout, 30s by default. With
+// LeaderElectionReleaseOnCancel it then releases the lease, even if a Runnable still runs. A leader that steps down stops in the same
+// way, but releases the lease with or without that option, and Start returns [election.ErrSteppedDown].
+//
+// After a loss of the lease, Start waits only 250ms for the Runnables, and returns [election.ErrLost]. If a Runnable still runs then,
+// the lease is not released, and the next leader waits until it has expired. Keep GracefulShutdownTimeout above those 250ms, or
+// controller-runtime releases the lease under running work.
 func (m *Manager) Start(ctx context.Context) error {
 	if m.hasStarted.Swap(true) {
 		return errors.New("redlockctrl: manager already started")
