@@ -23,12 +23,13 @@ type Config struct {
 	// empty.
 	Namespace, Name string
 
-	// Identity is the name of this candidate for others. It need not be unique: leases are identified by their tokens.
-	// Defaults to hostname_uuid.
+	// Identity is the name of this candidate in logs, in the history and for followers. It also picks the successor of a handover: a
+	// request for "web-1" matches the identity "web-1", and every identity that begins with "web-1_". Two candidates with the same
+	// identity never lead together, but such a request cannot tell them apart. Defaults to hostname_uuid.
 	Identity string
 
-	// LeaseDuration is the TTL of the lease: the time after which a leader that crashed is replaced. Whole milliseconds.
-	// Defaults to 15s.
+	// LeaseDuration is the TTL of the lease: the time after which a leader that crashed is replaced. With a shorter one the takeover is
+	// quicker, but a shorter pause or outage of Redis ends a term. Whole milliseconds. Defaults to 15s.
 	LeaseDuration time.Duration
 
 	// RenewDeadline is the time after the last successful renewal at which a leader that cannot reach Redis gives up its
@@ -48,7 +49,8 @@ type Config struct {
 
 	// OnLeader is called for every change that this candidate observes, once and in order: for every new term, including
 	// its own; for every new advertised value or rank; and with the zero Leader when nobody leads. It reports
-	// more than Callbacks.OnNewLeader. Both are optional, and nothing waits for them.
+	// more than Callbacks.OnNewLeader, which is there for code that comes from client-go: prefer OnLeader. Both are optional, and
+	// nothing waits for them.
 	OnLeader func(Leader)
 
 	// Advertise is a value that others can read while this candidate leads, such as the address at which it serves: see
@@ -57,22 +59,27 @@ type Config struct {
 
 	// ReleaseOnCancel releases the lease after the end of Run's context, when OnStartedLeading and OnStoppedLeading have
 	// returned: another candidate leads within milliseconds. Otherwise the lease is left to expire, as in client-go. Set it
-	// unless work continues after OnStartedLeading has returned.
+	// unless work continues after OnStartedLeading has returned. Defaults to off; Lead, Runnable and Restartable turn it on.
 	ReleaseOnCancel bool
 
-	// QuorumFencing gives terms an epoch with a Redlock Manager, where a majority of the nodes agrees on it. All candidates
-	// should have the same value. See redlock.WithQuorumFencing for its cost and conditions. With a single Redis terms
-	// always have an epoch.
+	// QuorumFencing gives terms an epoch with a Redlock Manager, where a majority of the nodes then agrees on each epoch. That may
+	// cost a second round of commands when a term begins. Epochs grow as long as the nodes keep what they have acknowledged
+	// (appendfsync always), or the Manager is Volatile. All candidates should have the same value. Defaults to off, and epochs on
+	// Redlock are then 0. With a single Redis, terms always have an epoch.
 	QuorumFencing bool
 
 	// FenceFloor returns a number that the epoch of the next term must exceed, such as the highest epoch that the storage
 	// has accepted: then a Redis that has lost its data cannot issue an old epoch again. It is called before every attempt
-	// to acquire the lease, with a context that ends after RenewDeadline. An error fails the attempt. Epochs always exceed
-	// the highest one that this candidate has observed. With a Redlock Manager it needs QuorumFencing.
+	// to acquire the lease, with a context that ends after RenewDeadline. An error fails the attempt. With a Redlock Manager it needs
+	// QuorumFencing. Optional.
+	//
+	// Even without it, epochs exceed the highest one that this candidate has observed. If the candidate finds a leader with a lower
+	// epoch, it raises the counter and asks that leader to step down. But a process that has just started has observed no epoch.
 	FenceFloor func(context.Context) (uint64, error)
 
 	// Priority says which candidate should lead: the higher one. A free lease goes to the best candidate, and a leader steps down, with
-	// ErrSteppedDown, for one that has been better for a LeaseDuration. It must fit 32 bits. See docs/ranks.md. Defaults to 0.
+	// ErrSteppedDown, for one that has been better for a LeaseDuration. It must fit 32 bits. Defaults to 0. See
+	// docs/elections.md#ranks.
 	Priority int
 
 	// CanWork ranks this candidate below all that can work, whatever their Priority, until it passes and after FailureThreshold
@@ -80,9 +87,13 @@ type Config struct {
 	// RetryPeriod, and has that long. Optional.
 	CanWork func(context.Context) error
 
-	// HealthCheck decides whether this candidate may lead. It is called every RetryPeriod, and has that long. A candidate stays out
-	// until it passes. A leader steps down with ErrUnhealthy after FailureThreshold failures in a row, by default 3. Optional.
-	HealthCheck      func(context.Context) error
+	// HealthCheck decides whether this candidate may lead. It is called every RetryPeriod, and has that long; one that hangs delays no
+	// renewal. A candidate stays out until it passes. A leader steps down with ErrUnhealthy after FailureThreshold failures in a row,
+	// even if no other candidate is healthy. Use CanWork if the leader should stay then. Optional.
+	HealthCheck func(context.Context) error
+
+	// FailureThreshold is how many calls of HealthCheck or of CanWork must fail in a row before the check counts as failed. A lower
+	// number hands over sooner, but also after a short hiccup. Defaults to 3.
 	FailureThreshold int
 
 	// StopTimeout is how long the work may take to return after its context has ended. Then Check fails, so that a liveness probe
@@ -91,7 +102,8 @@ type Config struct {
 	StopTimeout time.Duration
 
 	// ProofOfDeath ends the term of a leader that has crashed as soon as the kubelet has started its container again, instead of after
-	// the LeaseDuration. Set it only if all work of a term ends with the container. Outside a Pod it has no effect. See docs/crashes.md.
+	// the LeaseDuration. Set it only if all work of a term ends with the container. Outside a Pod it has no effect. Defaults to off. See
+	// docs/operators.md#a-leader-that-crashes.
 	ProofOfDeath bool
 
 	// Logger receives changes of leader and problems (level 0), and details (level 1), with the keys "lease" and

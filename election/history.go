@@ -9,7 +9,8 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Term is a term in the history of an election.
+// Term is a term in the history of an election. It is the same type as [redlock.Term]: use this name with [History], and that one
+// with the history of a plain lock.
 type Term = redlock.Term
 
 // History returns the last terms of an election, the oldest first: about 100, of the last 30 days. It lacks those of candidates

@@ -88,7 +88,8 @@ func (r *ElectedRunnable) Start(ctx context.Context) error {
 	return <-result
 }
 
-// Run calls Start.
+// Run calls Start. It hides the Run of the embedded Elector, which would lead without starting the work. Call Start, or let a
+// manager call it.
 func (r *ElectedRunnable) Run(ctx context.Context) error { return r.Start(ctx) }
 
 // leadOnce constructs the work, waits until this candidate leads, and runs the work. It reports whether another term follows.

@@ -1,13 +1,3 @@
-// Package electiontest has a Redis in memory, with which you test your own leader code: it loses the lease, is cut off, or
-// has to let another lead.
-//
-//	redis := electiontest.New(t)
-//	go run(ctx, election.Config{Manager: redis.Manager, Name: "importer"}) // your code
-//	redis.AwaitLeader("", "importer")
-//	redis.LoseLease("", "importer")
-//
-// It opens no port. Inside testing/synctest, call New in the bubble, and the default durations take no time. Outside, set a
-// LeaseDuration such as 300ms.
 package electiontest
 
 import (

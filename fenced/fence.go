@@ -23,6 +23,10 @@ type Fence struct {
 	//
 	// Epochs of different elections cannot be compared. If the leaders of two elections write the same objects, each election
 	// needs its own annotation.
+	//
+	// Keep the part after the slash to 60 characters. The name of the election is stored under this key plus "-of", and Kubernetes allows
+	// 63. With a longer key, a leader does not step down for an object with a higher epoch, and to reset such an object you must delete
+	// the binding of the policy for a moment.
 	Annotation string
 
 	// Resources are the resources for which the API server compares epochs, such as {Group: "apps", Resource: "deployments"}.

@@ -23,7 +23,8 @@ import (
 // Lock at most. See Config.Volatile for a Redis that may lose everything while no Witness is left.
 //
 // It keeps two more keys in Redis: the key of the Lock plus ":term", which is never deleted, and plus ":timer". An ending ":lease"
-// is dropped first. So the Locks "x" and "x:lease" share these keys, and block each other. On a Cluster the key needs a hash tag.
+// is dropped first. So the Locks "x" and "x:lease" share these keys, and block each other. Use "x:term", "x:timer" and "x:history"
+// for nothing else. On a Cluster the key needs a hash tag.
 func WithLockDelay(w *Witness) LockOption {
 	return func(o *lockOptions) { o.witness = w }
 }

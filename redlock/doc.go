@@ -8,7 +8,8 @@
 //   - [Manager.NewLock] makes a handle to do that yourself, with [Lock.TryLock], [Lock.Context] and [Lock.Unlock].
 //   - [WithAutoRenew] keeps the lease, and [WithQuorumFencing] numbers it, so that a database can refuse a former holder.
 //
-// For a leader, a cron job or a controller, begin with the packages election, cronjob or redlockctrl.
+// For a leader, a cron job or a controller, begin with the packages election, cronjob or redlockctrl. Package connect makes a
+// Manager from an address. The guide is docs/elections.md#locks.
 //
 // # A lease
 //
@@ -40,6 +41,23 @@
 // another client can acquire the lease.
 //
 // Release: [Lock.Unlock] deletes the key if it still has the token, and wakes waiting clients.
+//
+// # Errors
+//
+// Compare errors with errors.Is. A [*QuorumError] has the error of each node.
+//
+//   - [ErrNotAcquired]: if [QuorumError.Contended] is true, another client holds the lease, so skip the work or wait with [Lock.Lock].
+//     Otherwise too few nodes answered, or they refused. Report that, because nobody may be doing the work.
+//   - [ErrLockLost]: the lease has ended, and another client may have it. Stop the work. Whichever call finds that Redis no longer has
+//     the lease, the lease ends at once.
+//   - [ErrInconclusive]: too few nodes answered to tell. Try again while [Lock.Held] is true.
+//   - [ErrNotHeld], [ErrAlreadyHeld] and [ErrBusy]: this handle holds no lease, holds one already, or is acquiring one. A Lock is not
+//     reentrant, so use a handle for each piece of work.
+//   - [ErrClosed]: the Manager is closed.
+//
+// [Lock.Unlock] can return an error although it has released the lease: a majority has confirmed, but another node failed or was slow.
+// That node is released in the background, and its key expires in any case. Only ErrLockLost and ErrInconclusive from Unlock mean that
+// another client may have held the lease before your work was done.
 //
 // # Which mode
 //

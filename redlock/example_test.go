@@ -39,7 +39,7 @@ func ExampleNewSingle() {
 	defer manager.Close()
 	lock := manager.NewLock("orders:{42}:lock",
 		redlock.WithAutoRenew(3*time.Second),
-		redlock.WithFencingToken("orders:{42}:fence"))
+		redlock.WithQuorumFencing("orders:{42}:fence"))
 
 	for range 2 {
 		if err := lock.TryLock(ctx); err != nil {
@@ -98,7 +98,7 @@ func ExampleManager_Do() {
 		token, _ := redlock.FencingTokenFrom(ctx)
 		fmt.Println("writing the report under token", token)
 		return ctx.Err() // context.Cause(ctx) is ErrLockLost when the lease is lost
-	}, redlock.WithFencingToken("{report}:fence"))
+	}, redlock.WithQuorumFencing("{report}:fence"))
 	fmt.Println(err)
 	// Output:
 	// writing the report under token 1

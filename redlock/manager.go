@@ -79,7 +79,10 @@ func NewRedlock(nodes []Node, cfg ...Config) (*Manager, error) {
 	return newManager(c, nodes)
 }
 
-// New is NewWithConfig with the default Config. Prefer NewSingle or NewRedlock, which name the algorithm.
+// New is NewWithConfig with the default Config.
+//
+// Deprecated: Use [NewSingle] or [NewRedlock], which name the algorithm and need no Config either. If the number of nodes comes from
+// a setting, use [NewWithConfig].
 func New(nodes ...Node) (*Manager, error) { return newManager(Config{}, nodes) }
 
 // NewWithConfig is NewSingle for one node, and NewRedlock for more. Use it only if the number of nodes comes from a setting.

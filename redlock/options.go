@@ -63,13 +63,18 @@ func WithRenewalTimer(observe func(time.Duration)) LockOption {
 }
 
 // WithFencingToken is WithQuorumFencing for one Redis only. With a Redlock Manager, whose nodes have no common counter, TryLock
-// and Lock return ErrFencingUnsupported. Prefer WithQuorumFencing, which does the same on one Redis, at the same cost.
+// and Lock return ErrFencingUnsupported.
+//
+// Deprecated: Use [WithQuorumFencing], which does the same on one Redis, with the same counter and at the same cost, and also works
+// on Redlock.
 func WithFencingToken(counterKey string) LockOption {
 	return func(o *lockOptions) { o.counterKey, o.fenced = counterKey, true }
 }
 
-// WithQuorumFencing gives each lease a fencing token that is greater than all before, from the counter at counterKey. Never
-// delete the counter. On a Redis Cluster both keys need the same hash tag. With Redlock a majority of the nodes agrees on the
+// WithQuorumFencing gives each lease a fencing token that is greater than all before, from the counter at counterKey. It is
+// for one Redis and for Redlock. Never delete the counter. On a Redis Cluster both keys need the same hash tag.
+//
+// On one Redis, the command that acquires the lease also counts the token. With Redlock a majority of the nodes agrees on the
 // token, which takes a second round of commands if a node knows a higher one than this Lock or its WithFenceFloor.
 //
 // Tokens grow in the order of the leases, whatever the clocks do, as long as the nodes keep what they have

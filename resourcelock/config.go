@@ -23,11 +23,14 @@ type Config struct {
 	// keys in Redis are {namespace/name}:lease and {namespace/name}:epoch. Namespace may be empty.
 	Namespace, Name string
 
-	// Identity is the name of this candidate for others. Defaults to hostname_uuid.
+	// Identity is the name of this candidate in logs, in the history and for followers. It also picks the successor of a handover: a
+	// request for "web-1" matches the identity "web-1", and every identity that begins with "web-1_". Two candidates with the same
+	// identity never lead together, but such a request cannot tell them apart. Defaults to hostname_uuid.
 	Identity string
 
-	// Advertise is a value that others can read while this candidate leads, such as the address at which it serves: see
-	// election.Leader. At most 4 KiB of valid UTF-8. It is stored next to client-go's record, and client-go does not see it.
+	// Advertise is a value that others can read while this candidate leads, such as the address at which it serves. They get it from
+	// election.Watch, and Lock.Proclaim replaces it during a term. At most 4 KiB of valid UTF-8. It is stored next to client-go's
+	// record, and client-go does not see it. Optional.
 	Advertise string
 
 	// LeaseDuration is the exact TTL of the lease. Defaults to the elector's LeaseDuration, which client-go truncates to whole
@@ -46,25 +49,39 @@ type Config struct {
 	// logs.
 	Logger logr.Logger
 
-	// QuorumFencing gives terms an epoch with a Redlock Manager, where a majority of the nodes agrees on it. All candidates
-	// should have the same value. See redlock.WithQuorumFencing for its cost and conditions. With a single Redis terms always
-	// have an epoch.
+	// QuorumFencing gives terms an epoch with a Redlock Manager, where a majority of the nodes then agrees on each epoch. That may
+	// cost a second round of commands when a term begins. Epochs grow as long as the nodes keep what they have acknowledged
+	// (appendfsync always), or the Manager is Volatile. All candidates should have the same value. Defaults to off, and epochs on
+	// Redlock are then 0. With a single Redis, terms always have an epoch.
 	QuorumFencing bool
 
 	// FenceFloor returns a number that the epoch of the next term must exceed, such as the highest epoch that the storage has
-	// accepted. It is called before every attempt to acquire the lease, and an error fails the attempt. Epochs always exceed
-	// the highest one that this lock has observed. With a Redlock Manager it needs QuorumFencing.
+	// accepted: then a Redis that has lost its data cannot issue an old epoch again. It is called before every attempt to acquire the
+	// lease, and an error fails the attempt. Epochs always exceed the highest one that this lock has observed. With a Redlock Manager it
+	// needs QuorumFencing. Optional.
 	FenceFloor func(context.Context) (uint64, error)
 
-	// Priority and CanWork rank this candidate, as in election.Config. CanWork runs when and as often as HealthCheck. A leader steps
-	// down for a better candidate only with Lock.Context or mgr.Add(lock). Do not set them for a lock inside a MultiLock.
+	// Priority says which candidate should lead: the higher one. A free lease goes to the best candidate, and a leader steps down for
+	// one that has been better for a LeaseDuration. It must fit 32 bits. Defaults to 0. See docs/elections.md#ranks.
+	//
+	// A leader steps down only with Lock.Context or mgr.Add(lock). A follower without FastHandover reads the lease only every 1 to 2.2
+	// RetryPeriods, so it can miss its turn; it then asks for the lease after a LeaseDuration. With OrLease, ranks work while Redis
+	// answers. They do not work with AndLease or inside a MultiLock, because the other lock is taken first: do not set them there.
 	Priority int
-	CanWork  func(context.Context) error
 
-	// HealthCheck decides whether this candidate may lead, as in election.Config. It runs while a context of Lock.Context lasts, or
-	// after mgr.Add(lock): once per RetryPeriod. A candidate stays out until it passes. After
-	// FailureThreshold failures in a row, by default 3, a leader steps down with election.ErrUnhealthy. Optional.
-	HealthCheck      func(context.Context) error
+	// CanWork ranks this candidate below all that can work, whatever their Priority, until it passes and after FailureThreshold failures
+	// in a row. Unlike HealthCheck it keeps nobody from leading: if it fails for all, the leader stays. It is called every RetryPeriod
+	// while a context of Lock.Context lasts, or after mgr.Add(lock), and has that long. The limits of Priority apply. Optional.
+	CanWork func(context.Context) error
+
+	// HealthCheck decides whether this candidate may lead. It is called every RetryPeriod while a context of Lock.Context lasts, or
+	// after mgr.Add(lock), and has that long. A candidate stays out until it passes. A leader steps down with election.ErrUnhealthy
+	// after FailureThreshold failures in a row, even if no other candidate is healthy. Use CanWork if the leader should stay then.
+	// Optional.
+	HealthCheck func(context.Context) error
+
+	// FailureThreshold is how many calls of HealthCheck or of CanWork must fail in a row before the check counts as failed. A lower
+	// number hands over sooner, but also after a short hiccup. Defaults to 3.
 	FailureThreshold int
 
 	// StopTimeout is how long a manager that stops may take until its elector has stopped leading. Then Lock.Check fails, so that a
@@ -72,12 +89,14 @@ type Config struct {
 	StopTimeout time.Duration
 
 	// ProofOfDeath ends the term of a leader that has crashed as soon as the kubelet has started its container again, instead of after
-	// the LeaseDuration. Set it only if all work of a term ends with the container. Outside a Pod it has no effect. See docs/crashes.md.
+	// the LeaseDuration. Set it only if all work of a term ends with the container. Outside a Pod it has no effect. Defaults to off. See
+	// docs/operators.md#a-leader-that-crashes.
 	ProofOfDeath bool
 
 	// OrLease elects with this Kubernetes Lease, and uses Redis to make it better. The leader lives through an outage of the API server,
 	// and a follower takes over within milliseconds of a release. Without Redis the election is that of a plain Lease. It may share an
-	// election with client-go's LeaseLock and with AndLease, but not with Redis alone. See docs/or-lease.md. Optional.
+	// election with client-go's LeaseLock and with AndLease, but not with Redis alone. Optional. See
+	// docs/operators.md#how-it-works.
 	OrLease *Lease
 
 	// MaxAPIOutage is for how long a leader with OrLease goes on without the API server. It is also how long the next leader waits if
@@ -92,7 +111,7 @@ type Config struct {
 	// LeaderElector then takes over within milliseconds instead of at its next RetryPeriod. After a change of leader the elector
 	// reads the lease again one RetryPeriod later, and waits from then on; the election package has no such gap. Get waits only if
 	// its context has the same Done channel as that of the last call, which an elector ensures. Do not set it for a lock inside a
-	// MultiLock.
+	// MultiLock. Defaults to off: followers then poll, and a handover takes up to 2.2 RetryPeriods.
 	FastHandover bool
 }
 

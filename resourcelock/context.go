@@ -11,7 +11,7 @@ import (
 // Context returns a copy of parent for one LeaderElector.Run. It is cancelled
 //   - with the cause election.ErrLost, which is also redlock.ErrLockLost, when the lease is lost, so that the elector stops leading
 //     at once, and not at its RenewDeadline; and when the elector stops leading without a release;
-//   - with the cause ErrSteppedDown when the leader was asked to step down or is unhealthy, so that an elector with
+//   - with the cause election.ErrSteppedDown when the leader was asked to step down or is unhealthy, so that an elector with
 //     ReleaseOnCancel hands over;
 //   - with the cause redlock.ErrNotHeld before the lease is released. client-go may release it while the work is still running.
 //
@@ -43,7 +43,7 @@ func (l *Lock) BaseContextFrom(parent context.Context) context.Context {
 }
 
 // Start implements a controller-runtime Runnable: after mgr.Add(lock) the manager stops as soon as the lease of a leader is
-// lost. Start returns election.ErrLost then, ErrSteppedDown when the leader steps down, and nil when ctx ends.
+// lost. Start returns election.ErrLost then, election.ErrSteppedDown when the leader steps down, and nil when ctx ends.
 func (l *Lock) Start(ctx context.Context) error {
 	l.managed.Store(true)
 	ctx, cancel := l.newContext(ctx, redlock.ErrNotHeld)

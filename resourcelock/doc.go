@@ -1,12 +1,54 @@
 // Package resourcelock implements client-go's resourcelock.Interface with a lease in Redis. An unmodified
 // leaderelection.LeaderElector and an unmodified controller-runtime manager can elect with it.
 //
-//	lock, err := resourcelock.New(resourcelock.Config{Manager: manager, Namespace: "default", Name: "my-controller"})
+// Use it if your program already runs client-go's elector. An operator gets the same lock with less code from package redlockctrl. A
+// new program is better served by package election, which keeps the lease until the work has returned. The guide is
+// docs/elections.md#with-client-go.
 //
-// With client-go, set LeaderElectionConfig.Lock to the lock, and pass a context from [Lock.Context] to Run. With
-// controller-runtime, set manager.Options.LeaderElectionResourceLockInterface to the lock and BaseContext to
-// [Lock.BaseContext], and call mgr.Add(lock). Then the leader's work is stopped as soon as the lease is lost, before anybody
-// else can lead. client-go alone continues until RenewDeadline.
+// # With client-go
+//
+// Make a [Lock] with [New], put it in the place of the LeaseLock, and run the elector with a context from [Lock.Context]:
+//
+//	lock, err := resourcelock.New(resourcelock.Config{
+//		Manager: manager, Namespace: "default", Name: "my-controller", FastHandover: true,
+//	})
+//	...
+//	ctx, cancel := lock.Context(ctx)
+//	defer cancel()
+//	leaderelection.RunOrDie(ctx, leaderelection.LeaderElectionConfig{Lock: lock, ...})
+//
+// That context ends as soon as the lease is lost, before anybody else can lead. client-go alone would continue: it gives up one
+// RenewDeadline after its first failed renewal, which is up to 12s after the last successful one with the usual durations.
+//
+// The lock does not release a lost lease while the work may still run. So the next leader waits until the TTL has ended, even if Redis
+// has only lost its data. To shorten that wait, let RunOrDie return instead of exiting, wait for the work, and then call cancel. That
+// call tells the lock that the work has ended. It also hands over after a step-down, if ReleaseOnCancel is off.
+//
+// Leave the option Recovery off, which client-go has from v0.38. It lets an elector resume its term after the event "stopped leading",
+// without a callback. This lock ends the term at that event and refuses to resume it, so that work never goes on under another epoch.
+// Run then returns. With Recovery, client-go also records that event before it releases the lease. So ReleaseOnCancel has no effect, and
+// the next leader waits for the TTL.
+//
+// # With controller-runtime
+//
+// To wire a manager without package redlockctrl, give it the lock, give it [Lock.BaseContext], and add the lock as a Runnable. Only all
+// three together stop the work as soon as the lease is lost:
+//
+//	mgr, err := ctrl.NewManager(cluster, ctrl.Options{
+//		LeaderElection:                      true,
+//		LeaderElectionResourceLockInterface: lock,
+//		BaseContext:                         lock.BaseContext,
+//	})
+//	...
+//	err = mgr.Add(lock)
+//
+// [Lock.Collector] has the metrics, [Lock.Probe] is for a readiness check, and [Lock.Check] is for a liveness check.
+//
+// # With a Kubernetes Lease
+//
+// By default Redis alone elects. With Config.OrLease the lock keeps a Kubernetes [Lease] as well, and the leader survives an outage of
+// either one: see docs/operators.md#how-it-works. With Config.AndLease the leader needs both, as a step of a migration: see
+// docs/migrating.md.
 //
 // # Terms and epochs
 //
@@ -16,7 +58,7 @@
 // otherwise the epoch is 0, and client-go counts LeaderTransitions.
 //
 // After a loss the lock refuses to acquire the lease again until the elector has reported that it stopped leading. So a leader
-// cannot pass from one term to the next without its callbacks. For the same reason client-go's Recovery never resumes a term.
+// cannot pass from one term to the next without its callbacks.
 //
 // # Differences from a Lease
 //
@@ -26,6 +68,26 @@
 //
 // A candidate holds only the leases that it has acquired itself. The lease of an earlier process with the same identity is
 // shown as another process's. Therefore a second Run after one with ReleaseOnCancel false waits until the TTL is over.
+//
+// # In a MultiLock
+//
+// client-go's MultiLock can take the place of Config.AndLease in a migration, if the other replicas use a plain Lease and not OrLease.
+// Prefer AndLease, because a MultiLock is safe only under these rules:
+//
+//   - Make the Lease the Primary and this lock the Secondary, in both directions of the migration. MultiLock reads its secondary again
+//     just before it writes it. A Lease in that place would be overwritten although its leader has renewed it, and two would lead until
+//     the old leader's RenewDeadline. As the primary, the Lease is protected by its resourceVersion. Redis is protected in either place.
+//   - Give the Lease's lock the identity of [Lock.Identity]. MultiLock writes the identity of its primary into both records, and this
+//     lock compares it to recognise a lease that an earlier process has left behind.
+//   - Still use [Lock.Context], or [Lock.BaseContext] with mgr.Add(lock).
+//   - Do not set FastHandover: while a follower waits for Redis, the Lease that MultiLock has read becomes stale.
+//   - Do not use a Volatile Manager: MultiLock does not renew the Lease while the first term waits. Do not set Priority or CanWork.
+//   - Do not delete the Lease, and start Redis before the first replica with a MultiLock. If the Lease does not exist, MultiLock may
+//     treat one that another candidate has just created as its own.
+//
+// While a replica with Redis alone leads, each follower with a MultiLock may log "Failed to update lease" once or twice: it got the
+// Lease, but not Redis. After a crash, or when the last leader with Redis alone stops, such a follower may need a LeaseDuration and 4.4
+// RetryPeriods to take over, 24s by default. The elector waits for one LeaseDuration after each change that it observes.
 //
 // # What is not guaranteed
 //

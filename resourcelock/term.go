@@ -32,7 +32,9 @@ var (
 	errNotFit   = errors.New("Config.HealthCheck has not passed; it runs only with Lock.Context or mgr.Add(lock)")
 )
 
-// ErrSteppedDown is election.ErrSteppedDown: the leader was asked to step down, or is unhealthy.
+// ErrSteppedDown says that the leader was asked to step down, or is unhealthy.
+//
+// Deprecated: Use election.ErrSteppedDown, which is the same value and stands beside the other causes, such as election.ErrLost.
 var ErrSteppedDown = candidate.ErrSteppedDown
 
 // currentTerm returns the term of this candidate, or nil.

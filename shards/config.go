@@ -35,14 +35,25 @@ type Config struct {
 	// Use a few dozen per member to keep the load even, because some shards have more keys than others.
 	Shards int
 
-	// Identity is the name of this member. A member that restarts with the same identity is more likely to get the same
-	// shards. Default: hostname_uuid.
+	// Identity is the name of this member in logs and in the Assignment. It also helps to decide which shards the member gets: one that
+	// restarts with the same identity, such as the name of a StatefulSet's Pod, is more likely to get the same shards. Default:
+	// hostname_uuid.
 	Identity string
 
-	// LeaseDuration, RenewDeadline and RetryPeriod are those of the elections, with the same defaults, 15s, 10s and 2s, and the
-	// same rules; see election.Config. A member announces itself every RetryPeriod. It is removed from the group after a
-	// LeaseDuration without an announcement.
-	LeaseDuration, RenewDeadline, RetryPeriod time.Duration
+	// LeaseDuration is the TTL of each shard's lease: the time after which others lead the shards of a member that has died. A member
+	// is also removed from the group after this time without an announcement. With a shorter one the takeover is quicker, but a
+	// shorter pause or outage of Redis costs a member its shards. Default: 15s.
+	LeaseDuration time.Duration
+
+	// RenewDeadline is the time after the last successful renewal at which a member that cannot reach Redis gives up a shard as lost.
+	// It must be less than LeaseDuration, and Work has the difference to return. Default: 10s, or two thirds of a LeaseDuration of 10s
+	// or less.
+	RenewDeadline time.Duration
+
+	// RetryPeriod is the time between two renewals of a lease, and between two announcements of this member. With a shorter one shards
+	// move sooner, and Redis gets more commands. RenewDeadline must be more than 1.2 times as long. Default: 2s, or a fifth of a
+	// RenewDeadline that is derived or too short for that.
+	RetryPeriod time.Duration
 
 	// Work does the work of one shard while this member leads it. Each shard has its own goroutine. The context has the epoch
 	// (election.EpochFrom), and is cancelled when Work must return; see the package comment.
@@ -53,18 +64,34 @@ type Config struct {
 	// are called for many shards at a time, and must return quickly, because Work and the next leader wait for them.
 	OnAssigned, OnRevoked func(shard int)
 
-	// QuorumFencing gives shards on a Redlock Manager an epoch. See election.Config.
+	// QuorumFencing gives shards an epoch with a Redlock Manager, where a majority of the nodes then agrees on each epoch. That may
+	// cost a second round of commands when a term begins. Epochs grow as long as the nodes keep what they have acknowledged
+	// (appendfsync always), or the Manager is Volatile. All members should have the same value. Default: off, and epochs on Redlock
+	// are then 0. With a single Redis, shards always have an epoch.
 	QuorumFencing bool
 
-	// FenceFloor returns a number that the next epoch of a shard must exceed. See election.Config. To allow changes of Shards,
-	// return the highest epoch of all objects, whatever the shard: see Shards.
+	// FenceFloor returns a number that the next epoch of a shard must exceed, such as the highest epoch that the storage has accepted:
+	// then a Redis that has lost its data cannot issue an old epoch again. It is called before every attempt to acquire the lease of a
+	// shard, with a context that ends after RenewDeadline. After an error, other members lead the shard. To allow changes of Shards,
+	// return the highest epoch of all objects, whatever the shard. With a Redlock Manager it needs QuorumFencing. Optional.
+	//
+	// Even without it, members notice when the highest epoch of their group has fallen. They then raise the counters, and ask the
+	// leaders to step down. But a member that has just started has seen no epoch.
 	FenceFloor func(ctx context.Context, shard int) (uint64, error)
 
-	// HealthCheck, FailureThreshold and StopTimeout are those of election.Config, for the whole member: one that is unhealthy hands
-	// over all its shards, and takes none until the check passes.
-	HealthCheck      func(context.Context) error
+	// HealthCheck decides whether this member may lead shards. It is called every RetryPeriod, and has that long. After FailureThreshold
+	// failures in a row the member hands over all its shards, and takes none until the check passes. So if it fails for all members, no
+	// shard has a leader. Optional.
+	HealthCheck func(context.Context) error
+
+	// FailureThreshold is how many calls of HealthCheck must fail in a row before the check counts as failed. A lower number hands
+	// over sooner, but also after a short hiccup. Default: 3.
 	FailureThreshold int
-	StopTimeout      time.Duration
+
+	// StopTimeout is how long Work may take to return after its context has ended. Then Member.Check fails, so that a liveness probe
+	// ends the process. A shard is never released under running Work. Default: no limit, and Work that takes more than a LeaseDuration
+	// is logged.
+	StopTimeout time.Duration
 
 	// Logger gets losses, failures, and waits for members with another number of shards at level 0, every assigned shard at
 	// level 1, and events of the elections at level 2. Every line has the keys "group" and "identity". Default: no logs.

@@ -11,6 +11,10 @@
 //		},
 //	})
 //
+// Every replica runs this code with the same [Config], and is then a member of the group. [For] says which shard a key belongs to. Use
+// [New] instead of [Run] if you need the [Member] itself: for its [Member.Assignment], for the liveness probe [Member.Check], or to add it
+// to a controller-runtime manager. Package shardctrl shards the objects of a controller. The guide is docs/elections.md#shards.
+//
 // # Who leads which shard
 //
 // Every shard is an election (package election) with a lease and an epoch. Only the holder of the lease leads the shard.
@@ -36,7 +40,7 @@
 // Work is called when this member begins to lead a shard. If Work
 //
 //   - returns after its context has ended, the shard is released. The cause of the context is election.ErrStopping, with
-//     ErrReassigned if another member gets the shard; or election.ErrLost if another member may already lead it.
+//     [ErrReassigned] if another member gets the shard; or election.ErrLost if another member may already lead it.
 //   - returns nil early, this member keeps the shard, and calls Work again in the next term.
 //   - returns an error early, the error is logged and the shard is released. Other members lead it next, if its Work has not failed
 //     there too; otherwise this one tries again after a RetryPeriod. For four LeaseDurations, or longer if failures continue, this
@@ -50,14 +54,14 @@
 //
 // A member that was paused may write after another one has begun to lead its shard. Only the storage can prevent that: it must
 // refuse an epoch that is lower than the highest one so far. When Redis loses its data, each shard has a lock delay: see
-// redlock.WithLockDelay. Its next epoch may then skip numbers. But until its next announcement a member does not know if others work
+// [redlock.WithLockDelay]. Its next epoch may then skip numbers. But until its next announcement a member does not know if others work
 // with another number of shards.
 //
 // # Cost
 //
 // Each lease costs Redis about one command per RetryPeriod, and so does each member. Each reply to a member lists all members, so
 // with twice the members this traffic is four times as large. A member that waits for a shard does not poll.
-// Without Pub/Sub permissions (docs/acl.md), members learn of requests and changes within one RetryPeriod.
+// Without Pub/Sub permissions (docs/connect.md#a-redis-user), members learn of requests and changes within one RetryPeriod.
 //
 // # Metrics
 //

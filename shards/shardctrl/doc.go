@@ -1,5 +1,7 @@
 // Package shardctrl distributes the objects of a controller-runtime controller over all replicas. Each replica reconciles the objects
-// of the shards that it leads.
+// of the shards that it leads. An object belongs to the shard of its name, "namespace/name" ([shards.For]).
+//
+// Make a [Sharding] with [New], add it to the manager, and give the controller its predicate, its source and its reconciler:
 //
 //	sharding, err := shardctrl.New(shards.Config{Manager: manager, Namespace: "shop", Name: "orders", Shards: 64})
 //	...
@@ -10,20 +12,28 @@
 //		WatchesRawSource(sharding.Source(mgr.GetCache(), &shopv1.OrderList{})).
 //		Complete(sharding.Reconciler(reconciler))
 //
-// An object belongs to the shard of its name, "namespace/name" (shards.For). Sharding is a Runnable that leads shards.
+// # The three parts
+//
+// [Sharding.Reconciler] ensures that only one replica reconciles an object: it drops requests unless this replica leads the shard. The
+// context of the reconciler has the epoch (election.EpochFrom), and ends when the shard is handed over or lost. A shard is handed over
+// when the reconciliations of its objects have returned.
+//
+// [Sharding.Source] enqueues all objects of a shard when this replica begins to lead it, so that no earlier change is missed. If the
+// controller has predicates of its own, also give them to the source, with [WithPredicates]. A new replica leads shards only when its
+// controllers have filled their caches.
+//
+// [Sharding.Predicate] keeps events of other replicas' objects out of the queue. Use it only for the objects that the controller is For.
+// Objects that it Owns or Watches have other names; for these, the reconciler drops the requests.
+//
+// # The election of the manager
 //
 // All replicas must run the controller. Turn off the leader election of the manager, or one replica does everything. If other
-// controllers of the manager need its election, set NeedLeaderElection of this one to false, and add sharding without the election too:
+// controllers of the manager need its election, set NeedLeaderElection of this one to false, and add [Sharding.Unelected] instead:
 //
 //	err = mgr.Add(sharding.Unelected())
 //
-// Reconciler ensures that only one replica reconciles an object: it drops requests unless this replica leads the shard. The context of
-// the reconciler has the epoch (election.EpochFrom), and ends when the shard is handed over or lost. A shard is handed over when the
-// reconciliations of its objects have returned.
+// # What is not guaranteed
 //
-// A new replica leads shards when its caches are filled. Source then enqueues all objects of a shard when this replica begins to lead it,
-// so that no earlier change is missed. A deletion during a handover can be missed: use finalizers for what must be cleaned up.
-//
-// Predicate keeps events of other replicas' objects out of the queue. Use it only for the objects that the controller is For. Objects
-// that it Owns or Watches have other names; for these, Reconciler drops the requests.
+// A deletion during a handover can be missed: use finalizers for what must be cleaned up. Each shard counts its own epochs, so they
+// cannot fence an object that several shards write: see docs/fencing.md#an-object-with-a-higher-epoch.
 package shardctrl
