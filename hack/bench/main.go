@@ -56,10 +56,11 @@ func serve(args []string) (bool, error) {
 
 // options are those of the command line.
 type options struct {
-	chosen *regexp.Regexp
-	size   scenario.Size
-	check  bool
-	page   string
+	chosen  *regexp.Regexp
+	size    scenario.Size
+	check   bool
+	page    string
+	details string
 }
 
 const (
@@ -74,13 +75,17 @@ func parse(args []string) (o options, err error) {
 	flags.IntVar(&o.size.Turns, "rounds", 0, fmt.Sprintf("how many rounds of what is measured in short turns (default %d, short %d); the others follow in proportion", fullRounds, shortRounds))
 	flags.BoolVar(&o.size.Short, "short", false, "measure all of it in a few minutes")
 	flags.BoolVar(&o.check, "check", false, fmt.Sprintf("fail when a scenario misses a limit by more than half in each of %d runs", mostRuns))
-	flags.StringVar(&o.page, "page", "", "write the tables into this Markdown `file`, between its marks, and results.json into the folder of its name")
+	flags.StringVar(&o.page, "page", "", "write the table of elections into this Markdown `file`, between its marks, and results.json into the folder of its name")
+	flags.StringVar(&o.details, "details", "", "with -page, write the other tables into this Markdown `file`")
 	flags.StringVar(&o.size.Profiles, "profile", "", "write the CPU and allocation profiles of every contender to this `folder`")
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
 	if flags.NArg() > 0 {
 		return o, fmt.Errorf("what is %q? There are only flags: -help lists them", flags.Arg(0))
+	}
+	if (o.page == "") != (o.details == "") {
+		return o, errors.New("two files show the same results: give both -page and -details")
 	}
 	if o.page != "" && o.size.Short {
 		return o, errors.New("a page has full results: -page does not go with -short")
@@ -125,7 +130,7 @@ func compare(ctx context.Context, o options) error {
 		}
 	}
 	if o.page != "" {
-		if err := results.UpdatePage(o.page, order); err != nil {
+		if err := results.UpdatePages(o.page, o.details, order); err != nil {
 			return err
 		}
 	}

@@ -30,18 +30,20 @@ func TestMain(m *testing.M) {
 
 func TestRunReplacesItsPartOfThePage(t *testing.T) {
 	dir := t.TempDir()
-	page := filepath.Join(dir, "benchmarks.md")
+	page, details := filepath.Join(dir, "benchmarks.md"), filepath.Join(dir, "README.md")
+	must(t, os.WriteFile(details, read(t, "README.md"), 0o600))
 	must(t, os.WriteFile(page, read(t, "../../docs/benchmarks.md"), 0o600))
 	must(t, os.Mkdir(filepath.Join(dir, "benchmarks"), 0o700))
 	must(t, os.WriteFile(filepath.Join(dir, "benchmarks", "results.json"), []byte("{}"), 0o600))
 	for _, name := range []string{"pairs-1", "pairs-64"} {
-		o, err := parse([]string{"-rounds", "2", "-page", page, "-run", name})
+		o, err := parse([]string{"-rounds", "2", "-page", page, "-details", details, "-run", name})
 		must(t, err)
 		must(t, compare(t.Context(), o))
 	}
+	both := append(read(t, page), read(t, details)...)
 	for _, want := range []string{`# Benchmarks`, `\| lock and unlock \| \d`, `in 64 goroutines \| \d`, `3 candidates \| no result`} {
-		if !regexp.MustCompile(want).Match(read(t, page)) {
-			t.Errorf("the page lacks %q:\n%s", want, read(t, page))
+		if !regexp.MustCompile(want).Match(both) {
+			t.Errorf("the pages lack %q:\n%s", want, both)
 		}
 	}
 }
@@ -112,10 +114,12 @@ func read(t *testing.T, file string) []byte {
 func TestParseRefusesBadFlags(t *testing.T) {
 	for _, args := range [][]string{
 		{"all"},
-		{"-short", "-page", "page.md"},
+		{"-page", "page.md"},
+		{"-details", "details.md"},
+		{"-short", "-page", "page.md", "-details", "details.md"},
 		{"-run", "("},
 		{"-only", "("},
-		{"-only", "etcd", "-page", "page.md"},
+		{"-only", "etcd", "-page", "page.md", "-details", "details.md"},
 		{"-only", "etcd", "-check"},
 	} {
 		if _, err := parse(args); err == nil {

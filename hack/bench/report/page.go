@@ -16,14 +16,10 @@ const (
 	endMark   = "<!-- bench: end -->"
 )
 
-// UpdatePage replaces the generated parts of a Markdown page, and results.json in the folder with its name. Scenarios that are not
-// in r are kept. order has the names of all scenarios.
-func (r *Report) UpdatePage(file string, order []string) error {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	resultsFile := filepath.Join(strings.TrimSuffix(file, filepath.Ext(file)), "results.json")
+// UpdatePages replaces the generated parts of two Markdown files: the page for users, and the one with the details. It also replaces
+// results.json, in the folder with the name of the page. Scenarios that are not in r are kept. order has the names of all scenarios.
+func (r *Report) UpdatePages(pageFile, detailsFile string, order []string) error {
+	resultsFile := filepath.Join(strings.TrimSuffix(pageFile, filepath.Ext(pageFile)), "results.json")
 	shown, err := Read(resultsFile)
 	if err != nil {
 		return err
@@ -32,17 +28,38 @@ func (r *Report) UpdatePage(file string, order []string) error {
 	if err != nil {
 		return err
 	}
-	page := string(text)
-	for name, part := range merged.parts() {
-		if page, err = replacePart(page, fmt.Sprintf(beginMark, name), part); err != nil {
-			return fmt.Errorf("%s: %w", file, err)
-		}
+	page, err := readWithParts(pageFile, merged.pageParts())
+	if err != nil {
+		return err
+	}
+	details, err := readWithParts(detailsFile, merged.detailParts())
+	if err != nil {
+		return err
 	}
 	results, err := json.MarshalIndent(merged, "", "\t")
 	if err != nil {
 		return err
 	}
-	return errors.Join(os.WriteFile(resultsFile, append(results, '\n'), 0o644), os.WriteFile(file, []byte(page), 0o644))
+	return errors.Join(
+		os.WriteFile(resultsFile, append(results, '\n'), 0o644),
+		os.WriteFile(pageFile, []byte(page), 0o644),
+		os.WriteFile(detailsFile, []byte(details), 0o644),
+	)
+}
+
+// readWithParts returns the text of a file with these parts between their marks.
+func readWithParts(file string, parts map[string]string) (string, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return "", err
+	}
+	page := string(text)
+	for name, part := range parts {
+		if page, err = replacePart(page, fmt.Sprintf(beginMark, name), part); err != nil {
+			return "", fmt.Errorf("%s: %w", file, err)
+		}
+	}
+	return page, nil
 }
 
 // Read reads the results.json of a page.

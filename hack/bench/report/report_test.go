@@ -79,18 +79,23 @@ func TestResultsAreJudgedByTheirLimits(t *testing.T) {
 
 const published = "../../../docs/benchmarks"
 
-func TestPageShowsThePublishedResults(t *testing.T) {
+func TestPagesShowThePublishedResults(t *testing.T) {
 	r, err := Read(published + "/results.json")
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile(published + ".md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, part := range r.parts() {
-		if !strings.Contains(string(page), part) || strings.Contains(part, "no result") {
-			t.Errorf("the part %q of the page is stale or lacks a result:\n%s", name, part)
+	for file, parts := range map[string]map[string]string{published + ".md": r.pageParts(), "../README.md": r.detailParts()} {
+		page, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for name, part := range parts {
+			if !strings.Contains(string(page), part) || strings.Contains(part, "no result") {
+				t.Errorf("the part %q of %s is stale or lacks a result:\n%s", name, file, part)
+			}
+		}
+		if rewritten, err := readWithParts(file, parts); rewritten != string(page) || err != nil {
+			t.Errorf("the same results would change %s: %v", file, err)
 		}
 	}
 }

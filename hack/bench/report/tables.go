@@ -49,13 +49,20 @@ var ownRows = []row{
 	{"from a trigger to its run among them, the slowest of 60", figure{"cron-set-10000", contender.Ours, "slowest trigger"}},
 }
 
-// parts returns the generated parts of the page, by the names in their marks.
-func (r *Report) parts() map[string]string {
+// pageParts returns the generated parts of the page for users, by the names in their marks.
+func (r *Report) pageParts() map[string]string {
 	return map[string]string{
 		"elections": r.table(electionRows, contender.Candidates),
-		"locks":     r.table(lockRows, contender.Libraries),
-		"own":       r.table(ownRows, []string{contender.Ours}),
-		"runs":      r.runs(),
+		"machine":   r.machine(),
+	}
+}
+
+// detailParts returns the generated parts of the page with the details.
+func (r *Report) detailParts() map[string]string {
+	return map[string]string{
+		"locks": r.table(lockRows, contender.Libraries),
+		"own":   r.table(ownRows, []string{contender.Ours}),
+		"runs":  r.runs(),
 	}
 }
 
@@ -71,20 +78,27 @@ func (r *Report) table(rows []row, contenders []string) string {
 	return text
 }
 
-// runs says where and when each scenario was measured.
-func (r *Report) runs() string {
+// machine says where the scenarios were measured.
+func (r *Report) machine() string {
 	var versions, servers []string
 	for _, v := range r.Environment.Versions {
 		versions = append(versions, v.Name+" "+v.Version)
 	}
-	table := line("scenario", "date", "rounds", "load average before") + line("---", "---", "---:", "---:")
 	for _, s := range r.Scenarios {
 		servers = append(servers, s.Servers...)
-		table += line("`"+s.Name+"`", s.Date, fmt.Sprint(s.Rounds), s.Load)
 	}
 	slices.Sort(servers)
 	versions = append(versions, slices.Compact(servers)...)
-	return fmt.Sprintf("Machine: %s, %d cores. Versions: %s.\n\n%s", r.Environment.Machine, r.Environment.CPUs, strings.Join(versions, ", "), table)
+	return fmt.Sprintf("Machine: %s, %d cores. Versions: %s.\n", r.Environment.Machine, r.Environment.CPUs, strings.Join(versions, ", "))
+}
+
+// runs says when each scenario was measured.
+func (r *Report) runs() string {
+	table := line("scenario", "date", "rounds", "load average before") + line("---", "---", "---:", "---:")
+	for _, s := range r.Scenarios {
+		table += line("`"+s.Name+"`", s.Date, fmt.Sprint(s.Rounds), s.Load)
+	}
+	return table
 }
 
 func line(first string, rest ...string) string {
