@@ -75,10 +75,11 @@ func TestMajorityThatRestartsEmptyIsALoss(t *testing.T) {
 			if len(majority) == 1 {
 				t.Fatal("the loss is not reported")
 			}
-			for i := range majority { // a renewal between the two restarts has healed the first node, and so saved the lease
-				if s.at(t, i, l.Key()) == "" {
-					t.Errorf("the loss is not reported, and server %d lacks the lease", i)
-				}
+			// A renewal between the two restarts has healed the first node, and so saved the lease. The second node may take a TTL
+			// longer: if its SET was unanswered when it was killed, it gets no other while that one could still arrive.
+			s.awaitOnAll(t, l.Key())
+			if !l.Held() {
+				t.Error("the lease has ended, although every server has it")
 			}
 		}
 	})
