@@ -17,33 +17,47 @@ import (
 
 // Config says how to reach Redis. Only Addresses is required.
 type Config struct {
-	// Addresses name one Redis, or an odd number of at least three independent ones for Redlock. Each may be a list with
-	// spaces or commas. The package comment has the forms.
+	// Addresses name one Redis, or an odd number of at least three independent ones for Redlock. An entry is host:port, a URL
+	// such as rediss://user:password@host:6379/2, or a list of these with spaces or commas. The package comment has all forms.
+	// There is no default, because a process that fell back to another Redis could become a second leader.
 	Addresses []string
 
-	// User and Password replace those in a URL. PasswordFile replaces Password, and is read for each new connection.
+	// User and Password replace those in a URL. PasswordFile replaces Password. The file is read for each new connection, so the
+	// password can change without a restart. Default: those in the URL, or no login.
 	User, Password, PasswordFile string
 
-	// Credentials, if set, replaces these. It is called for each new connection: use it for the tokens of IAM or Entra ID. It has
-	// about an OperationTimeout, so it should cache its token. Its errors are logged, and must not contain one.
+	// Credentials, if set, replaces User, Password and PasswordFile. It is called for each new connection: use it for the tokens of
+	// IAM or Entra ID. A command waits for it, and has 500ms by default, so it should return a cached token. Its errors are logged,
+	// and must not contain a token.
 	Credentials func(context.Context) (user, password string, err error)
 
-	// SentinelPassword is that of the Sentinels themselves. SentinelPasswordFile replaces it, and is read for each new connection.
+	// SentinelPassword is the password of the Sentinels themselves. SentinelPasswordFile replaces it, and is read for each new
+	// connection. Default: no login at the Sentinels.
 	SentinelPassword, SentinelPasswordFile string
 
-	// TLS connects with TLS. A rediss:// URL and each of the next four fields imply it.
+	// TLS connects with TLS 1.2 or later. A rediss:// URL and each of the next four fields imply it. Default: off.
 	TLS bool
 
 	// CAFile has the certificates that may sign the server's; the default is the system's. If the server's certificate has no
 	// subject alternative name, CAFile must contain exactly that certificate, and no host name is checked. CertFile and KeyFile
-	// have the client's. All are PEM, and are read for each new connection.
+	// have the client's certificate and key, if the server asks for them. All are PEM, and are read for each new connection.
 	CAFile, CertFile, KeyFile string
 
 	// ServerName is the name in the server's certificate. The default is the host of the address, also for servers that a
 	// Cluster or a Sentinel names by their IP.
 	ServerName string
 
-	// Manager configures the Manager. Its OperationTimeout also decides the timeouts of the clients.
+	// Manager configures the Manager. Its zero value suits one server that keeps every write. Any other Redis needs one of these
+	// settings, and docs/redis.md says which:
+	//
+	//   - Volatile, if Redis may lose data. The first term of an election then waits for one LeaseDuration, and epochs follow the
+	//     clock.
+	//   - AddressTTL, if a failover moves the host name to another server. After a leader crashes, the next one then waits longer,
+	//     by this time and 5s.
+	//   - Volatile and ReplicaAcks, for Sentinel or a Cluster. Nobody then leads while too few replicas answer.
+	//
+	// Its OperationTimeout, 500ms by default, is how long a command waits for Redis. The clients wait for a late answer for 5s, or
+	// for the OperationTimeout if that is longer.
 	Manager redlock.Config
 
 	sources map[string]string // by setting: the flag or the variable that has set it

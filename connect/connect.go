@@ -1,23 +1,3 @@
-// Package connect makes a redlock.Manager from URLs, flags or the environment, with clients whose timeouts suit leases.
-//
-//	leases, err := connect.To("redis:6379")
-//	...
-//	defer leases.Close()
-//	err = election.Lead(ctx, election.Config{Manager: leases.Manager, Name: "importer"}, work)
-//
-// An address has one of these forms. Write rediss for TLS; valkey and valkeys mean the same.
-//
-//	host:6379
-//	redis://user:password@host:6379/2
-//	unix:///run/redis.sock?db=2
-//	redis-sentinel://host,host,host?master_name=NAME
-//	redis-cluster://host,host
-//
-// Three or more addresses are the nodes of a Redlock. Files with passwords and certificates are read for each new connection, so
-// they can be rotated without a restart. No error contains a password.
-//
-// A Connection checks whether a host:port leads to another primary, and then leaves the old one. It does so every 5s while its
-// process takes or holds leases, and otherwise once a minute.
 package connect
 
 import (
@@ -31,9 +11,11 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Connection is a Manager that owns its clients.
+// Connection is a Manager that owns its clients. Give its field Manager to elections and jobs, and close it when they have ended.
 type Connection struct {
 	*redlock.Manager
+
+	// Nodes has one entry for each address, in their order.
 	Nodes []Node
 
 	awaitFollowers func() // nil if Open has not made the Connection
@@ -48,10 +30,13 @@ type Node struct {
 	Client redis.UniversalClient
 }
 
-// To is Open with only addresses.
+// To is [Open] for a Config that has only addresses.
 func To(addresses ...string) (*Connection, error) { return Open(Config{Addresses: addresses}) }
 
 // Open checks c and its files, and returns a Connection. It does not use the network, so a program can start while Redis is away.
+//
+// It refuses more than 99 addresses, a URL with more than 1,000 hosts, a file or a list of addresses larger than 1 MiB, and a
+// password longer than 64 KiB. Its errors name the flag, the variable or the field that is wrong.
 func Open(c Config) (*Connection, error) {
 	addresses, err := c.addresses()
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package acl tests that the rights in docs/acl.md are sufficient and necessary.
+// Package acl tests that the rights in docs/connect.md are sufficient and necessary.
 package acl
 
 import (
@@ -27,12 +27,12 @@ const (
 	counterKey      = "{my-namespace/my-controller}:epoch"
 	user            = "elector"
 	retryPeriod     = 200 * time.Millisecond
-	page            = "../../docs/acl.md"
+	page            = "../../docs/connect.md"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// documented returns the rules of the user in docs/acl.md.
+// documented returns the rules of the user in docs/connect.md.
 func documented(t *testing.T) []string { return rulesOf(t, 0) }
 
 // verifying returns the additional rules for Verify and RestartGuard.
@@ -46,7 +46,7 @@ func rulesOf(t *testing.T, line int) []string {
 	}
 	lines := regexp.MustCompile(`(?m)^ACL SETUSER `+user+` (.*)$`).FindAllSubmatch(guide, -1)
 	if len(lines) != 5 {
-		t.Fatalf("docs/acl.md shows %d times ACL SETUSER, want 5", len(lines))
+		t.Fatalf("docs/connect.md shows %d times ACL SETUSER, want 5", len(lines))
 	}
 	return strings.Fields(string(lines[line][1]))
 }

@@ -23,7 +23,7 @@ func clustered(t *testing.T) []string {
 	}
 	rules := regexp.MustCompile("Cluster client\\*\\* also needs `(.*?)`").FindSubmatch(guide)
 	if rules == nil {
-		t.Fatal("docs/acl.md has no rules for a Cluster client")
+		t.Fatal("docs/connect.md has no rules for a Cluster client")
 	}
 	return strings.Fields(string(rules[1]))
 }

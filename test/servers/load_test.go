@@ -48,7 +48,7 @@ func (m meter) measure(t *testing.T) (load float64, logins map[string]int) {
 
 func TestIdleProcessesSendWhatThePageSays(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/redis-setup.md")
+	page, err := os.ReadFile("../../docs/redis.md")
 	if err != nil {
 		t.Fatal(err)
 	}
