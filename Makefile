@@ -16,7 +16,7 @@ export GORACE ?= atexit_sleep_ms=0
 # miniredis makes a new interpreter for each call of a script.
 test test-long test-versions test-servers sim mutants: export GOGC ?= 400
 
-TAGS := long,model,envtest,kind,kubelet,chaos,servers,kvrocks,compat
+TAGS := long,model,envtest,kind,kubelet,chaos,servers,kvrocks,compat,tutorial
 # Many tests wait, so more packages run than there are cores. The Lua interpreter of miniredis shares nothing between goroutines,
 # and with the race detector it would take most of the time.
 RACE := -race -gcflags=github.com/yuin/gopher-lua/...=-race=false -vet=off -shuffle=on -timeout 9m -p 4
@@ -29,6 +29,7 @@ BENCH     ?= .
 BENCHTIME ?= 1s
 COUNT     ?= 1
 RUN       ?=
+STAGES    ?=
 OUTAGE    ?= 0
 # Less than the limit of the scheduled job, so that a test that hangs shows its goroutines.
 LONG      := 5h
@@ -82,6 +83,10 @@ chromium: ## the same for a browser
 .PHONY: sqlite3
 sqlite3: ## the same for sqlite3, which examples/run uses
 	@hack/ensure.sh sqlite3 sqlite3
+
+.PHONY: haproxy
+haproxy: ## the same for HAProxy, which the failovers use
+	@hack/ensure.sh haproxy haproxy
 
 .PHONY: c-compiler
 c-compiler: ## the same for a C compiler, which the race detector needs, except on macOS
@@ -137,7 +142,7 @@ ui-screenshots: redis-server chromium ## take the screenshots in docs/ui, after 
 	$(GO) -C hack/ui test -count=1 -timeout 20m -run Screenshots -screenshots $(CURDIR)/docs/ui -history 9m .
 
 .PHONY: test-envtest
-test-envtest: redis-server c-compiler ## managers, Leases, MultiLock, the cron controller and short bad days with a real kube-apiserver (built once: 10 to 20 minutes)
+test-envtest: redis-server c-compiler ## managers, Leases, MultiLock, the cron controller and short bad days with a real kube-apiserver (from conda-forge, or built once in 15 minutes)
 	@GO="$(GO)" hack/test-envtest.sh $(TESTFLAGS)
 
 .PHONY: test-kind
@@ -147,6 +152,10 @@ test-kind: ## the example's manifests end to end in a kind cluster; needs Docker
 .PHONY: test-kind-offline
 test-kind-offline: ## the same without a container registry: builds the nodes too (Debian, root; 30 minutes, then 13)
 	@GO="$(GO)" hack/kind/offline.sh hack/test-kind.sh $(TESTFLAGS)
+
+.PHONY: test-tutorial
+test-tutorial: redis-server ## follow docs/tutorial.md in a kind cluster; needs Docker, or what test-kind-offline needs
+	@GO="$(GO)" hack/test-tutorial.sh $(TESTFLAGS)
 
 .PHONY: test-kind-processes
 test-kind-processes: redis-server c-compiler ## the scenarios that need no kubelet, with processes and a real kube-apiserver
@@ -168,8 +177,8 @@ bad-days: redis-server ## what outages cost an operator with a Lease, Redis or b
 		-timeout 30m -v -run '^TestBadDays$$' -page $(CURDIR)/docs/benchmarks.md -rows '$(value RUN)' -outage $(OUTAGE) $(TESTFLAGS)
 
 .PHONY: bench-peers
-bench-peers: redis-server ## compare with etcd, a Kubernetes Lease and lock libraries, 12 minutes (RUN=regexp: a part); writes docs/benchmarks.md
-	cd hack/bench && $(GO) run . -page ../../docs/benchmarks.md -run '$(RUN)'
+bench-peers: redis-server ## compare with etcd, a Kubernetes Lease and lock libraries, 12 minutes (RUN=regexp: a part); writes docs/benchmarks.md and hack/bench/README.md
+	cd hack/bench && $(GO) run . -page ../../docs/benchmarks.md -details README.md -run '$(RUN)'
 
 .PHONY: bench-peers-check
 bench-peers-check: redis-server ## the same in a few minutes; fails when a limit is missed by more than half
@@ -193,7 +202,8 @@ demo-shards: ## replicas share the objects of a controller, one is killed, anoth
 	$(GO) run ./examples/sharded-controller
 
 .PHONY: ci
-ci: lint test-all test-versions test-compat test-envtest test-ui bench-smoke demo demo-redis ## what a pull request must pass
+ci: ## what a pull request must pass, 30 minutes (STAGES=all: everything; or STAGES="lint test")
+	.ci/run $(STAGES)
 
 .PHONY: release-check
 release-check: ## check the committed sources before a tag (STRICT=1: like the release workflow)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the two promises of docs/compatibility.md against each released commit. Arguments go to `go test`.
+# Checks the two promises of docs/migrating.md#upgrade against each released commit. Arguments go to `go test`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 GO=${GO:-go} releases="554a870 a946469 74d4490"
@@ -51,7 +51,7 @@ for release in $releases; do
 	done
 done
 build . "$tmp/present"
-KUBEBUILDER_ASSETS=$(GO=$GO hack/envtest/build.sh) # operators need a Lease
+KUBEBUILDER_ASSETS=$(GO=$GO hack/envtest/servers.sh) # operators need a Lease
 export KUBEBUILDER_ASSETS
 # The tests mostly wait for ticks and renewals.
 COMPAT_RELEASES=$trees COMPAT_PRESENT=$tmp/present "$GO" test -tags compat -vet=off -count=1 -parallel 8 "$@" ./test/compat

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the tests in test/envtest and test/baddays, or with SUITE=kind those in test/kind, with a real kube-apiserver and etcd. The
-# first run builds both. Arguments go to `go test`, such as -run Migration.
+# Runs the tests in test/envtest and test/baddays, or with SUITE=kind those in test/kind, with a real kube-apiserver and etcd.
+# Arguments go to `go test`, such as -run Migration.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export GO=${GO:-go}
@@ -9,7 +9,7 @@ suite=${SUITE:-envtest}
 hack/ensure-redis.sh
 more=()
 if [ "$suite" = kind ]; then more=(kube-controller-manager); fi # which makes the endpoints of Services
-KUBEBUILDER_ASSETS=$(hack/envtest/build.sh "${more[@]}" | tail -n 1)
+KUBEBUILDER_ASSETS=$(hack/envtest/servers.sh "${more[@]}" | tail -n 1)
 export KUBEBUILDER_ASSETS REDISTEST_REQUIRED=1
 status=0
 # test/kind is a module of its own. Measurements run alone. The other tests mostly wait, so many can run at the same time.

@@ -2,16 +2,21 @@
 # Tests with other servers. PARTS chooses among these, and arguments go to `go test`:
 #   packages   the tests of leases and elections, with Redis 8 and Valkey 8.1
 #   oldest     the lock delay, ReplicaAcks and the Redis user with Redis 6.2: REDIS_62_SERVER, or from conda-forge with micromamba
-#   failovers  test/servers (TLS, Cluster, Sentinel, HAProxy, Redlock) and test/clients, with both and the redis-server on the PATH
+#   failovers  test/servers (TLS, Cluster, Sentinel, HAProxy, Redlock) and test/clients, with the redis-server on the PATH
+#   redis8     the same failovers with Redis 8
+#   valkey8    the same failovers with Valkey 8.1
 #   kvrocks    an election, a job and doctor with Kvrocks 2.14: KVROCKS_SERVER, or from conda-forge with micromamba
 set -euo pipefail
 cd "$(dirname "$0")/.."
 GO=${GO:-go}
 
 hack/ensure-redis.sh
-servers=$(hack/servers.sh)
-redis=$(sed -n 's/^REDIS_SERVER=//p' <<<"$servers")
-valkey=$(sed -n 's/^VALKEY_SERVER=//p' <<<"$servers")
+parts=${PARTS:-packages failovers redis8 valkey8 kvrocks}
+if [[ $parts =~ packages|redis8|valkey8 ]]; then
+	servers=$(hack/servers.sh)
+	redis=$(sed -n 's/^REDIS_SERVER=//p' <<<"$servers")
+	valkey=$(sed -n 's/^VALKEY_SERVER=//p' <<<"$servers")
+fi
 unset REDIS_SERVER VALKEY_SERVER REDIS_ADDR REDLOCK_REDIS_ADDRS
 export REDISTEST_REQUIRED=1
 
@@ -51,24 +56,26 @@ oldest() {
 		-run 'Integration|Snapshot|WithoutTheRecord|FullServer|HoldsOff|ReplicaAcks|MayNotCall|DocumentedUser|UserOfShards'
 }
 
-failovers() {
+# failovers_on SERVER ARGUMENT...
+failovers_on() {
 	hack/ensure.sh haproxy haproxy
-	set -- -tags servers -race -parallel 4 -p 1 "$@" ./test/servers ./test/clients
-	on "" "$@"
-	# Slow answers, processes and lookups, the load and imitated services test the client, whatever the server is.
-	set -- -skip '^Test(Slow|Idle|Service)' "$@"
-	REDIS_SERVER=$redis on "Redis 8" "$@"
-	VALKEY_SERVER=$valkey on "Valkey 8" "$@"
+	on "$1" -tags servers -race -parallel 4 -p 1 "${@:2}" ./test/servers ./test/clients
 }
+
+# Slow answers, processes and lookups, the load and imitated services test the client, whatever the server is.
+of_the_client='^Test(Slow|Idle|Service)'
+failovers() { failovers_on "" "$@"; }
+redis8() { REDIS_SERVER=$redis failovers_on "Redis 8" -skip "$of_the_client" "$@"; }
+valkey8() { VALKEY_SERVER=$valkey failovers_on "Valkey 8" -skip "$of_the_client" "$@"; }
 
 kvrocks() {
 	server=$(from_conda kvrocks-2.14 kvrocks 2.14 KVROCKS_SERVER)
 	KVROCKS_SERVER=$server on Kvrocks -tags servers,kvrocks -race "$@" ./test/servers -run Kvrocks
 }
 
-for part in ${PARTS:-packages failovers kvrocks}; do
+for part in $parts; do
 	case $part in
-	packages | oldest | failovers | kvrocks) "$part" "$@" ;;
-	*) echo "PARTS has $part: want packages, oldest, failovers or kvrocks" >&2; exit 1 ;;
+	packages | oldest | failovers | redis8 | valkey8 | kvrocks) "$part" "$@" ;;
+	*) echo "PARTS has $part: want packages, oldest, failovers, redis8, valkey8 or kvrocks" >&2; exit 1 ;;
 	esac
 done

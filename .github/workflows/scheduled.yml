@@ -17,23 +17,25 @@ jobs:
       fail-fast: false
       matrix:
         run:
+          - .ci/run all
+          - UPDATE=1 .ci/run versions
+          - GOTOOLCHAIN=go1.25.0 make test
           - make sim SEEDS=100000
           - make model
           - make mutants
           - make chaos PLANS=200
-          - make test-servers
           - make test-kind
-          - make bench-peers-test bench-peers-check
+          - make bench-peers-check
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # for the released commits
       - uses: actions/setup-go@v5
         with:
           go-version: stable
-      - run: sudo make redis-server
+      - run: sudo make redis-server prometheus sqlite3 interpreters chromium haproxy
       - run: sudo apt-get install -y debian-archive-keyring # hack/servers.sh verifies Debian's packages with it
-        if: contains(matrix.run, 'test-servers')
-      - uses: mamba-org/setup-micromamba@v2 # for Kvrocks
-        if: contains(matrix.run, 'test-servers')
+      - uses: mamba-org/setup-micromamba@v2 # for the servers of Kubernetes, Redis 6.2 and Kvrocks
       - run: go install sigs.k8s.io/kind@v0.33.0
         if: contains(matrix.run, 'test-kind')
       - run: ${{ matrix.run }}
