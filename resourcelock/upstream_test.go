@@ -18,7 +18,7 @@ import (
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
-// These are the scenarios of client-go's leaderelection_test.go for the Redis lock. docs/client-go-scenarios.md maps one to the
+// These are the scenarios of client-go's leaderelection_test.go for the Redis lock. README.md maps one to the
 // other. client-go's begin with records that a client has observed, these with the state of Redis.
 
 // acquisition is what a candidate finds, and what must follow within a second.

@@ -52,7 +52,7 @@ func TestDoctorSaysWhatToDo(t *testing.T) {
 	}
 }
 
-// The user of docs/acl.md may not ask for the configuration.
+// The user of docs/connect.md#a-redis-user may not ask for the configuration.
 func TestDoctorSaysWhatItCouldNotCheck(t *testing.T) {
 	s := redistest.Start(t) // without persistence
 	check(t, s.Client().Do(t.Context(), "ACL", "SETUSER", "elector", "on", ">tulip", "resetchannels", "~{/job}:lease", "~{/job}:epoch", "&{/job}:released",

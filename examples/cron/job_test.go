@@ -51,7 +51,7 @@ func TestBadSpecNamesItsFieldAndHasNoTicks(t *testing.T) {
 	}
 }
 
-// docs/cron.md says so. Berlin changed its clocks on 26 March and 29 October 2000.
+// docs/jobs.md#schedules says so. Berlin changed its clocks on 26 March and 29 October 2000.
 func TestDailyTaskRunsOnceOnBothNightsOfDaylightSavingTime(t *testing.T) {
 	for from, want := range map[time.Time]string{
 		time.Date(2000, time.March, 25, 0, 0, 0, 0, time.UTC):   "Mar 25 CET, Mar 26 CEST, Mar 27 CEST",

@@ -1,6 +1,6 @@
 package main
 
-// crashMutants break the rules of docs/crashes.md.
+// crashMutants break the rules of docs/design/or-lease.md#a-crashed-leader.
 var crashMutants = []mutant{
 	{"a proof of death trusts the Pod's name", randomFaults, "internal/candidate/crash.go", trustsName},
 	{"a proof of death in Redis alone trusts the Pod's name", "test/sim.TestPlans", "internal/candidate/crash.go", trustsName},

@@ -37,10 +37,10 @@ var (
 	RaiseCounter  = load("b7317554b04395bb06b4f22530fc66b3cc3419b6", "lib/counter", "raise_counter")
 	MissingRights = load("7e69c9b34cdfc4e99e85cba8950417e6e5a7494f", "missing_rights")
 
-	delayedAcquire = load("175db80a5db4d8d1aecb32d18f999310b49ccf61", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_acquire")
-	CopyTerm       = load("08d08cd9edaf752ce6b6ca9680c72d0296b37231", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "copy")
-	delayedRelease = load("116ffa41f33a37a1671e37e3d994e62b9627347a", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_release")
-	delayedRead    = load("5cdd345219f7aa6677009dd37b4a82addc4d0a50", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "delayed_read")
+	delayedAcquire = load("e910a5d073eb42db0e361f011a8540b2060a2bdb", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_acquire")
+	CopyTerm       = load("7d50becd9d75972eba8c318b731418c3a50f315a", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "copy")
+	delayedRelease = load("d82ee8c43dccaccc8f0b6bb4d507e93bb5e82b74", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_release")
+	delayedRead    = load("c033181c2f1d9e3e5bd24321e274058b60519349", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "delayed_read")
 )
 
 // Delayed has the variants of scripts for a lease with a lock delay. They take the same arguments and then Evidence, and return a

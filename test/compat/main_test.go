@@ -11,7 +11,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// The names of docs/acl.md, which the programs in testdata use too.
+// The names of docs/connect.md#a-redis-user, which the programs in testdata use too.
 const namespace, controller, job = "my-namespace", "my-controller", "my-job"
 
 // patience is less than every LeaseDuration here but that of the operators: a process must not wait for a lease or a

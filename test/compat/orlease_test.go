@@ -32,7 +32,7 @@ func TestOperatorsWithOrLeaseShareAnElection(t *testing.T) {
 	try(t, "a new leader lives on Redis beside a plain Lease", newLeaderLosesItsLease, current, plain)
 
 	forEachRelease(t, func(t *testing.T, release version) {
-		if !release.has("docs/or-lease.md") {
+		if !release.has("internal/pair") {
 			return
 		}
 		old := image{name: "old", version: release, hasRedis: true}

@@ -20,9 +20,13 @@ import (
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
-// documentedUsers returns the rules in docs/acl.md of a release: for elections without and with the optional keys, and for shards.
+// documentedUsers returns the rules in the manual of a release: for elections without and with the optional keys, and for shards.
 func documentedUsers(t *testing.T, release version) (elections map[string]string, shards string) {
-	guide, err := os.ReadFile(release.path("docs/acl.md"))
+	page := "docs/connect.md"
+	if release.has("docs/acl.md") { // as in 74d4490 and before
+		page = "docs/acl.md"
+	}
+	guide, err := os.ReadFile(release.path(page))
 	check(t, err)
 	elections = make(map[string]string)
 	for i, line := range regexp.MustCompile(`(?m)^ACL SETUSER elector (.*)$`).FindAllStringSubmatch(string(guide), -1) {
@@ -36,7 +40,7 @@ func documentedUsers(t *testing.T, release version) (elections map[string]string
 		}
 	}
 	if shards == "" {
-		t.Fatalf("docs/acl.md of %v is not understood", release)
+		t.Fatalf("%s of %v is not understood", page, release)
 	}
 	return elections, shards
 }

@@ -19,10 +19,7 @@ var (
 
 // deadLinks returns the broken links of pages to files of the project and to headings.
 func deadLinks(pages []page) (found []string) {
-	anchors := make(map[string]map[string]bool)
-	for _, p := range pages {
-		anchors[p.file] = p.anchors()
-	}
+	anchors := anchorsOf(pages)
 	for _, p := range pages {
 		for i, line := range p.lines {
 			line = inlineCode.ReplaceAllString(line, "code")
@@ -59,6 +56,15 @@ func dead(from, target string, anchors map[string]map[string]bool) string {
 		return "there is no such file"
 	}
 	return ""
+}
+
+// anchorsOf returns the anchors of each page, by its file.
+func anchorsOf(pages []page) map[string]map[string]bool {
+	anchors := make(map[string]map[string]bool)
+	for _, p := range pages {
+		anchors[p.file] = p.anchors()
+	}
+	return anchors
 }
 
 // anchors are the anchors that GitHub generates for the page's headings.

@@ -3,6 +3,7 @@ package docs
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -32,30 +33,40 @@ type blocks []block
 
 func (b block) at() string { return fmt.Sprintf("%s:%d", b.file, b.line) }
 
-// readPages returns every page under dir, except test data and those of dependencies.
-func readPages(t *testing.T, dir string) (pages []page) {
+// projectFiles returns the files under dir, relative to it, except hidden ones, test data and those of dependencies.
+func projectFiles(t *testing.T, dir string) (files []string) {
 	t.Helper()
-	err := filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(dir), ".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
 		name := d.Name()
-		if d.IsDir() && path != dir && (strings.HasPrefix(name, ".") || name == "testdata" || name == "node_modules") {
-			return filepath.SkipDir
+		if d.IsDir() && path != "." && (strings.HasPrefix(name, ".") || name == "testdata" || name == "node_modules") {
+			return fs.SkipDir
 		}
-		if d.IsDir() || filepath.Ext(name) != ".md" {
-			return nil
+		if !d.IsDir() {
+			files = append(files, path)
 		}
-		text, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		file, err := filepath.Rel(dir, path)
-		pages = append(pages, parsePage(filepath.ToSlash(file), string(text)))
-		return err
+		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+	return files
+}
+
+// readPages returns every page of projectFiles.
+func readPages(t *testing.T, dir string) (pages []page) {
+	t.Helper()
+	for _, file := range projectFiles(t, dir) {
+		if filepath.Ext(file) != ".md" {
+			continue
+		}
+		text, err := os.ReadFile(filepath.Join(dir, file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages = append(pages, parsePage(file, string(text)))
 	}
 	if len(pages) == 0 {
 		t.Fatalf("no pages in %s", dir)
@@ -95,6 +106,7 @@ var languages = map[string]func(block) error{
 	"yaml":    parseYAML,
 	"console": prompts,
 	"sh":      parseShell,
+	"diff":    unchecked, // test/tutorial applies them
 	"sql":     unchecked,
 	"text":    unchecked,
 	"mermaid": unchecked,

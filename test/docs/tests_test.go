@@ -27,28 +27,6 @@ func TestNamedTestsExist(t *testing.T) {
 	}
 }
 
-// TestMigrationGuideShowsTestedCode compares the guide with the code that runs against a real API server. It is here, not beside
-// that code, so that `make test` tells at once when only one of the two was changed.
-func TestMigrationGuideShowsTestedCode(t *testing.T) {
-	guide, err := os.ReadFile(filepath.Join(root, "docs", "migrate-from-lease.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	steps, err := os.ReadFile(filepath.Join(root, "test", "envtest", "steps_test.go"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	functions := regexp.MustCompile(`(?ms)^func leaseAndRedis.*?^}`).FindAllString(string(steps), -1)
-	if len(functions) != 1 {
-		t.Fatal("steps_test.go has no leaseAndRedis")
-	}
-	for _, f := range functions {
-		if !strings.Contains(string(guide), "```go\n"+f+"\n```") {
-			t.Errorf("the guide does not show\n%s", f)
-		}
-	}
-}
-
 // testsByPackage returns all tests of the repository, as folder.Name.
 func testsByPackage(t *testing.T) map[string]bool {
 	t.Helper()

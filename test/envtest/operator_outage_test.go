@@ -125,7 +125,7 @@ func TestStartReturnsAtOnceAfterALossAlthoughWorkIgnoresItsContext(t *testing.T)
 	})
 }
 
-// These are the steps of "If Redis is gone for good" in docs/migrate-from-lease.md.
+// These are the steps of docs/migrating.md#if-redis-is-gone-for-good.
 func TestEmergencyExitLeadsBackToTheLease(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 1, short)

@@ -14,7 +14,7 @@ import (
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
-// The steps of a migration by hand. docs/migrate-from-lease.md shows the second: TestMigrationGuideShowsTestedCode in test/docs compares.
+// The steps of a migration by hand. The documentation of package resourcelock has the rules for the second.
 
 func leaseOnly(cfg *rest.Config, opts ctrl.Options, namespace, name string) (manager.Manager, error) {
 	opts.LeaderElection = true

@@ -6,7 +6,7 @@
 // The tests of a Redis that is slow or moves use a field instead: electors, LeaderElectors, shards, jobs and redlock run side by
 // side, with the clients of package connect. Names are looked up only in a fake name server.
 //
-// docs/guarantees.md lists the possible effects of each failover. The tests check them, and print the measured times.
+// docs/design/leases.md#failovers lists the possible effects of each failover. The tests check them, and print the measured times.
 //
 // The tests have the build tag servers. make test-servers runs them, and the packages' own tests, with several servers.
 package servers

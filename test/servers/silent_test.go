@@ -49,7 +49,7 @@ func (c *contest) awaitRenewal(primary *redistest.Server, within time.Duration) 
 	c.t.Logf("%v: the lease is renewed on the new primary after %v", c, time.Since(begin))
 }
 
-// The primary and the Sentinel that the clients listen to fall silent together. The options are those of docs/connect.md.
+// The primary and the Sentinel that the clients listen to fall silent together. The options are those of connect/doc.go.
 func TestTermOutlivesASilentMachine(t *testing.T) {
 	t.Parallel()
 	const idleTime = 2 * time.Second // for the default of 30 minutes, after which asking the Sentinel needs a new connection

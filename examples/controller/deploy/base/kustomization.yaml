@@ -8,7 +8,7 @@ resources:
   - deployment.yaml
   - networkpolicy.yaml
   # The policy by which the API server refuses writes of a former leader. From a copy of this folder:
-  # github.com/ndyakov/go-redlock/fenced?ref=v0.2.0
+  # github.com/ndyakov/go-redlock/fenced?ref=main
   - ../../../../fenced
 # The one password of all Redis servers: replace it, see README.md.
 secretGenerator:

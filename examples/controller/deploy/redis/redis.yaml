@@ -58,7 +58,7 @@ spec:
             - --user
             - default
             - "off"
-            # What docs/acl.md has for the one election, and the hash of the example's store.
+            # What docs/connect.md#a-redis-user has for the one election, and the hash of the example's store.
             - --user
             - elector
             - "on"

@@ -1,4 +1,4 @@
--- The lock delay: a lease that has vanished is not free. docs/guarantees.md explains each rule under the name of its function.
+-- The lock delay: a lease that has vanished is not free. docs/design/lock-delay.md explains each rule under the name of its function.
 -- It needs lease.lua and node.lua.
 
 -- The replication ID in a record while the replicas have confirmed no write of this primary. It differs from every real one.

@@ -1,4 +1,4 @@
--- Ranks: a free lease goes to the best candidate. docs/ranks.md explains them. It needs node.lua.
+-- Ranks: a free lease goes to the best candidate. docs/elections.md#ranks explains them. It needs node.lua.
 -- The record has the two best ranks that wait for the lease, as 'first,second'. Nobody renews them, so they cost no commands. A
 -- rank whose candidates have gone stays until it has delayed one handover. A caller without a rank has ''.
 

@@ -1,4 +1,4 @@
-# One Redis and the Kubernetes Lease: the leader lives through an outage of either. See docs/or-lease.md.
+# One Redis and the Kubernetes Lease: the leader lives through an outage of either. See docs/operators.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: redlock-example
