@@ -49,7 +49,7 @@ func RequestStepDown(ctx context.Context, m *redlock.Manager, namespace, name st
 }
 
 // RequestHandover is RequestStepDown in favour of a candidate: successor is its identity, or the part before a "_", such as its
-// host. If it does not come within 0.3 LeaseDurations of the release, about two RetryPeriods, anybody may lead. Use Watch to learn
+// host. If it does not come within 0.3 LeaseDurations of the release, 4.5s by default, anybody may lead. Use Watch to learn
 // who does. All candidates need the rights for the lock delay.
 func RequestHandover(ctx context.Context, m *redlock.Manager, namespace, name, successor string) error {
 	if m == nil {

@@ -22,7 +22,7 @@
 //		redlock.WithAutoRenew(3*time.Second),
 //		redlock.WithQuorumFencing("orders:{42}:fence"))
 //	if err := lock.TryLock(ctx); err != nil {
-//		return err // errors.Is(err, redlock.ErrNotAcquired): somebody else has it
+//		return err // another client has it, or Redis did not answer: see Errors
 //	}
 //	defer lock.Unlock(context.Background())
 //	return work(ctx, lock.FencingToken())

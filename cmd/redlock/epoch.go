@@ -35,7 +35,8 @@ func newEpochCommand(g *globals) *cobra.Command {
 
 If Redis has lost the counter, raise it to the highest epoch that your data has seen. The next
 term gets a higher one. A counter is never lowered, and a leader keeps its term and its epoch.
-This also works for the fencing tokens of a job in Go. --raise does not wait for replicas.
+This also works for the fencing tokens of a job in Go. --raise does not wait for replicas. It
+raises both keys, :epoch and :fence. If the Redis user may write only one, it raises that and warns.
 
 The exit code is 0 only if it succeeds on every node. If a node does not answer, the exit code
 is 69: repeat the command when the node is back. That is always safe.`,

@@ -40,7 +40,9 @@ RANK is as in redlock status. Redis keeps it for the current term only.
 
 A job has one row for each run. A run in Go has succeeded, failed, was interrupted, or was
 cancelled by redlock stop. A job that keeps no history, such as one of robfig/cron or gocron, has
-only its last run.`,
+only its last run. So has a job whose Redis user, or yours, lacks the rights to the history.
+
+For an unknown name the exit code is 0, and JSON and YAML print an empty list.`,
 		Example:           `  redlock history billing -n prod`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completeName,

@@ -103,7 +103,7 @@ The Redis user must be allowed to write the lease.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&to, "to", "", "`host` or identity of the next leader; if it does not come within about two retry periods, anybody may lead")
+	cmd.Flags().StringVar(&to, "to", "", "`host` or identity of the next leader; if it does not come within 0.3 lease durations, anybody may lead")
 	cmd.Flags().DurationVar(&patience, "wait", time.Minute, "how long to wait for the leader's work to end")
 	return cmd
 }
