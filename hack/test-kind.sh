@@ -30,19 +30,11 @@ binary redlock ./cmd/redlock cmd/redlock/Dockerfile
 
 # Other images are pulled. If no registry can be reached, they are built from this machine's commands and their libraries.
 published() { # image, published as, commands
-	local root=$dir/$1 image=$1 command path
 	if docker pull -q "$2" 2>/dev/null; then
-		docker tag "$2" "$image:e2e"
-		return
+		docker tag "$2" "$1:e2e"
+	else
+		hack/kind/image.sh "$1:e2e" "[\"$3\"]" "${@:3}"
 	fi
-	shift 2
-	mkdir -p "$root/bin" "$root/data"
-	for command; do
-		path=$(readlink -f "$(command -v "$command")")
-		cp "$path" "$root/bin/$command"
-		ldd "$path" | grep -oE '/[^ )]+' | xargs -I{} cp --parents -L {} "$root"
-	done
-	tar -C "$root" -c . | docker import -c 'ENV PATH=/bin' - "$image:e2e"
 }
 hack/ensure-redis.sh
 hack/ensure.sh curl curl

@@ -3,7 +3,9 @@
 # hack/test-kind.sh. The nodes are built from Go modules and Debian packages, and kept in a cache folder. Needs root on
 # Debian 12, amd64. The first start takes a quarter of an hour on two cores, later ones a minute.
 #
-# Docker and COMMAND run in a separate network namespace, without access to the networks of this machine.
+# Docker and COMMAND run in a separate network namespace, without access to the networks of this machine. With --tutorial before
+# COMMAND, the cluster has one node, as the tutorial's has. COMMAND then keeps this machine's network, so that it can download
+# modules, and only its kubectl enters the namespace.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/go-redlock/kind
@@ -31,6 +33,7 @@ start_docker() {
 # network connects Pods with their nodes, and adds routes between the Pods of different nodes.
 network() {
 	local host pods address other nodes
+	inside kubectl wait nodes --all --for 'jsonpath={.spec.podCIDR}' --timeout 2m
 	nodes=$(inside kubectl get nodes -o jsonpath='{range .items[*]}{.metadata.name} {.spec.podCIDR} {.status.addresses[?(@.type=="InternalIP")].address}{"\n"}{end}')
 	while read -r host pods _; do
 		sed "s|PODS|$pods|" "$here/ptp.conflist" | docker exec -i "$host" tee /etc/cni/net.d/10-ptp.conflist >/dev/null
@@ -47,6 +50,12 @@ cleanup() {
 	ip netns delete "$name"
 }
 
+is_tutorial=false
+if [ "$1" = --tutorial ]; then
+	is_tutorial=true
+	shift
+fi
+
 "$here/node.sh" "$cache"
 for module in . test/kind hack/tools; do "${GO:-go}" -C "$here/../../$module" mod download; done # COMMAND could not
 rm -rf "$run"
@@ -56,7 +65,16 @@ start_docker
 image=kindest/node:$(cat "$cache/version")
 docker image inspect "$image" >/dev/null 2>&1 ||
 	docker import -c 'ENV container=docker' -c 'ENTRYPOINT ["/usr/local/bin/entrypoint", "/sbin/init"]' "$cache/node.tar" "$image"
-inside kind create cluster --name "$name" --image "$image" --config "$here/cluster.yaml" --kubeconfig "$KUBECONFIG"
+cp "$here/cluster.yaml" "$run/"
+if $is_tutorial; then sed -i '/role: worker/d' "$run/cluster.yaml"; fi
+inside kind create cluster --name "$name" --image "$image" --config "$run/cluster.yaml" --kubeconfig "$KUBECONFIG"
 network
 inside kubectl wait nodes --all --for condition=Ready --timeout 2m
-inside "$@"
+if $is_tutorial; then
+	mkdir "$run/bin"
+	printf '#!/bin/sh\nexec nsenter --net=/var/run/netns/%s %s "$@"\n' "$name" "$cache/bin/kubectl" >"$run/bin/kubectl"
+	chmod +x "$run/bin/kubectl"
+	PATH=$run/bin:$PATH "$@"
+else
+	inside "$@"
+fi
