@@ -33,6 +33,7 @@ func TestSuspendedTicksAreSkippedAndNotMissed(t *testing.T) {
 	for name, suspend := range suspenders {
 		t.Run(name, func(t *testing.T) {
 			inBothModes(t, func(t *testing.T, w *world) {
+				w.leaseDuration = longLease
 				job := w.job(Every(time.Hour), 10*time.Minute)
 				a, b := w.start(0, job), w.start(time.Second, job)
 				w.sleepUntil(65 * time.Minute)
@@ -154,6 +155,7 @@ func TestTriggeredRunBeginsAtOnceAndMovesNoTick(t *testing.T) {
 
 func TestTriggersWaitForTheRunInProgressAndGiveOneRun(t *testing.T) {
 	inBothModes(t, func(t *testing.T, w *world) {
+		w.leaseDuration = longLease
 		job := w.job(hourly, 10*time.Minute)
 		a, b := w.start(0, job), w.start(time.Second, job)
 		for _, at := range []time.Duration{62, 65} {
@@ -254,6 +256,7 @@ func TestSuspensionWithinOneRunSkipsItsTicks(t *testing.T) {
 	for name, suspend := range suspenders {
 		t.Run(name, func(t *testing.T) {
 			inBothModes(t, func(t *testing.T, w *world) {
+				w.leaseDuration = longLease
 				job := w.job(hourly, 150*time.Minute)
 				r := w.start(0, job)
 				w.sleepUntil(70 * time.Minute)

@@ -7,10 +7,20 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 )
+
+// inStep lets all nodes execute a command before the next one arrives. Otherwise a node that is late may be left out of Forget, which
+// needs only a majority, and keep its keys.
+func inStep(replicas ...*replica) {
+	for _, r := range replicas {
+		r.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, time.Millisecond) })
+	}
+}
 
 func TestForgottenJobLeavesOnlyWhatKeepsItsTokensGrowing(t *testing.T) {
 	inBothModes(t, func(t *testing.T, w *world) {
+		w.leaseDuration = longLease
 		job := w.job(hourly, 10*time.Minute)
 		a, b := w.start(0, job), w.start(time.Second, job)
 		w.sleepUntil(65 * time.Minute)
@@ -24,6 +34,7 @@ func TestForgottenJobLeavesOnlyWhatKeepsItsTokensGrowing(t *testing.T) {
 		if s := a.status(t); s.Runs[0].Result != Succeeded {
 			t.Errorf("the run has not ended normally: %+v", s)
 		}
+		inStep(a, b)
 		w.must(a.scheduler.Forget)
 		w.must(b.scheduler.Forget)
 		time.Sleep(time.Second)
@@ -47,6 +58,7 @@ func TestLastReplicaToForgetAJobRemovesWhatItHasStoredAgain(t *testing.T) {
 	inBothModes(t, func(t *testing.T, w *world) {
 		a, b := w.start(0, w.job(hourly, 0)), w.start(0, w.job(hourly, 0))
 		w.sleepUntil(65 * time.Minute)
+		inStep(a, b)
 		w.must(a.scheduler.Forget)
 		w.must(b.scheduler.Forget)
 		time.Sleep(time.Second)

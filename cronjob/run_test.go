@@ -70,6 +70,7 @@ func TestTakeoversAfterAStopDoNotBackOff(t *testing.T) {
 
 func TestRunThatIgnoresItsTimeoutIsReported(t *testing.T) {
 	inBothModes(t, func(t *testing.T, w *world) {
+		w.leaseDuration = longLease
 		job := w.job(hourly, 0)
 		job.Timeout = time.Minute
 		job.Run = func(_ context.Context, tick time.Time, _ uint64) error {
@@ -79,7 +80,7 @@ func TestRunThatIgnoresItsTimeoutIsReported(t *testing.T) {
 			return nil
 		}
 		hanging, other := w.start(0, job), w.start(-time.Second, job)
-		w.sleepUntil(time.Hour + time.Minute + 29*time.Second)
+		w.sleepUntil(time.Hour + job.Timeout + longLease - time.Second)
 		if err := hanging.scheduler.Check(nil); err != nil || w.hasLogged("ignores") {
 			t.Errorf("a run has less than a LeaseDuration to stop: %v", err)
 		}
@@ -104,6 +105,7 @@ func TestRunThatIgnoresItsTimeoutIsReported(t *testing.T) {
 
 func TestRunThatKeepsATickWaitingIsLogged(t *testing.T) {
 	inBothModes(t, func(t *testing.T, w *world) {
+		w.leaseDuration = longLease
 		r := w.start(0, w.job(hourly, 70*time.Minute))
 		w.sleepUntil(125 * time.Minute)
 		if !w.hasLogged("The next tick waits") || r.metric("overdue_seconds") != 300 {

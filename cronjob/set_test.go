@@ -27,6 +27,7 @@ func setOn(t *testing.T, job Job, replicas ...*replica) {
 
 func TestEditDuringARunLetsItEndAndRepeatsNothing(t *testing.T) {
 	inBothModes(t, func(t *testing.T, w *world) {
+		w.leaseDuration = longLease
 		a, b := w.start(0), w.start(time.Second)
 		setOn(t, w.job(hourly, 10*time.Minute), a, b)
 		w.sleepUntil(65 * time.Minute)
@@ -78,6 +79,7 @@ func TestSettingTheSameJobAgainSendsNothingAndKeepsThePhase(t *testing.T) {
 
 func TestRemovedJobEndsItsRunAndBeginsNoMore(t *testing.T) {
 	inBothModes(t, func(t *testing.T, w *world) {
+		w.leaseDuration = longLease
 		r := w.start(0, w.job(hourly, 10*time.Minute))
 		w.sleepUntil(65 * time.Minute)
 		r.scheduler.Remove("job")
@@ -232,6 +234,7 @@ func TestSpreadGivesEachJobAStableOffset(t *testing.T) {
 
 func TestTickOfAnEditRunsLateThoughTheJobIsSetAgainAfterIt(t *testing.T) {
 	inBothModes(t, func(t *testing.T, w *world) {
+		w.leaseDuration = longLease
 		r := w.start(0, w.job(hourly, 45*time.Minute))
 		for _, at := range []time.Duration{65, 95} {
 			w.sleepUntil(at * time.Minute)

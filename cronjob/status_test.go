@@ -57,9 +57,9 @@ func TestStatusHasEachRunWithItsResult(t *testing.T) {
 
 func TestEveryReplicaHearsOfTheStartAndTheEndOfARun(t *testing.T) {
 	inBothModes(t, func(t *testing.T, w *world) {
-		job := w.job(hourly, 10*time.Minute)
+		job := w.job(hourly, 2*time.Minute)
 		replicas := []*replica{w.start(0, job), w.start(0, job), w.start(-time.Second, job)}
-		for _, change := range []struct{ at, heardWithin time.Duration }{{time.Hour, 2 * time.Second}, {70 * time.Minute, 100 * time.Millisecond}} {
+		for _, change := range []struct{ at, heardWithin time.Duration }{{time.Hour, 2 * time.Second}, {62 * time.Minute, 100 * time.Millisecond}} {
 			w.sleepUntil(change.at - time.Millisecond)
 			for _, r := range replicas {
 				r.changes.Store(0)

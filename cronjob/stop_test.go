@@ -13,6 +13,7 @@ func TestStoppedRunIsCancelledAndNeitherTakenOverNorRetried(t *testing.T) {
 	for _, result := range []error{nil, context.Canceled} {
 		t.Run(fmt.Sprint("it returns ", result), func(t *testing.T) {
 			inBothModes(t, func(t *testing.T, w *world) {
+				w.leaseDuration = longLease
 				job, causes := w.job(hourly, 6*time.Minute), make(chan error, 10)
 				work := job.Run
 				job.Retries, job.Run = 3, func(ctx context.Context, tick time.Time, fence uint64) error {

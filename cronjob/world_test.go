@@ -36,6 +36,9 @@ func (a aligned) Next(t time.Time) time.Time {
 	return t.Truncate(time.Duration(a)).Add(time.Duration(a))
 }
 
+// longLease is for tests with long runs. With the default, nearly all their time goes to the scripts that renew and read the lease.
+const longLease = 5 * time.Minute
+
 // world is Redis in virtual time, which begins at midnight.
 type world struct {
 	t        *testing.T
@@ -43,8 +46,9 @@ type world struct {
 	midnight time.Time
 
 	// For the replicas that start from now on.
-	config     redlock.Config
-	fenceFloor func(context.Context, string) (uint64, error)
+	config        redlock.Config
+	leaseDuration time.Duration
+	fenceFloor    func(context.Context, string) (uint64, error)
 
 	mu    sync.Mutex
 	ticks []time.Duration // of the runs, since midnight
@@ -118,11 +122,14 @@ func (w *world) start(ahead time.Duration, jobs ...Job) *replica {
 	}
 	m, _ := redlock.NewWithConfig(w.config, nodes...)
 	onChange := func(context.Context, string) { r.changes.Add(1) }
-	s, err := New(Config{Manager: m, Registerer: r.registry, OnChange: onChange, FenceFloor: w.fenceFloor, Logger: funcr.New(func(_, line string) {
+	logger := funcr.New(func(_, line string) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.log.WriteString(line + "\n")
-	}, funcr.Options{})}, jobs...)
+	}, funcr.Options{})
+	s, err := New(Config{
+		Manager: m, LeaseDuration: w.leaseDuration, Registerer: r.registry, OnChange: onChange, FenceFloor: w.fenceFloor, Logger: logger,
+	}, jobs...)
 	if err != nil {
 		w.t.Fatal(err)
 	}
