@@ -45,8 +45,8 @@ var errNotBuilt = errors.New("it cannot be built")
 func run(ctx context.Context, dir, overlay, pkg string, tests ...string) (out []byte, err error) {
 	binary := filepath.Join(dir, "mutant.test")
 	// Without optimisation and symbols: building takes longer than the tests.
-	build := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-gcflags="+module+"/...=-N -l -dwarf=false",
-		"-overlay", overlay, "-o", binary, "./"+pkg)
+	build := exec.CommandContext(ctx, "go", "test", "-c", "-tags=long", "-vet=off", "-ldflags=-s -w",
+		"-gcflags="+module+"/...=-N -l -dwarf=false", "-overlay", overlay, "-o", binary, "./"+pkg)
 	if out, err := build.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("%w: %w\n%s", errNotBuilt, err, out)
 	}
