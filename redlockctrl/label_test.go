@@ -50,15 +50,17 @@ func TestLabelNeedsAnIDThatCanBeItsValue(t *testing.T) {
 }
 
 func TestLabelOutsideOfAPodCostsOneLine(t *testing.T) {
-	if _, err := os.Stat(namespaceFile); err == nil {
-		t.Skip("this test runs in a Pod")
+	_, err := os.Stat(namespaceFile)
+	isInPod, wantLines := err == nil, 1
+	if isInPod { // a test cannot hide that file, so it checks the opposite
+		wantLines = 0
 	}
 	t.Setenv("POD_NAMESPACE", "")
 	lines, o := 0, options()
 	o.Logger = funcr.New(func(_, line string) { lines += strings.Count(line, "outside of a Pod") }, funcr.Options{})
 	mgr, err := Config{Label: "leader-of"}.NewManager(noCluster, o)
-	if err != nil || mgr.label != nil || lines != 1 {
-		t.Errorf("%d lines, and the error %v", lines, err)
+	if err != nil || (mgr.label != nil) != isInPod || lines != wantLines {
+		t.Errorf("in a Pod: %t; %d lines, and the error %v", isInPod, lines, err)
 	}
 }
 
