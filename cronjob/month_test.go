@@ -17,8 +17,6 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 )
 
-func init() { *lawSeeds = 24 }
-
 const halfADay = 12 * time.Hour
 
 // twiceADayFrom is a schedule.

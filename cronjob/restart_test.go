@@ -16,6 +16,7 @@ import (
 
 // The times are a fifth of the defaults, for a job of every minute.
 func TestTickIsOnTimeAndTriggersAreHeardAfterARestartOfADurableRedis(t *testing.T) {
+	t.Parallel()
 	const leaseDuration, interval = 6 * time.Second, 12 * time.Second
 	server := redistest.Start(t, redistest.WithAOF())
 	client := redis.NewClient(&redis.Options{Addr: server.Addr()})

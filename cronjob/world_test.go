@@ -56,9 +56,12 @@ type world struct {
 	log   strings.Builder
 }
 
+// modes are the numbers of nodes. Three take most of the time, so the quick tests leave them out: see modes_long_test.go.
+var modes = []int{1}
+
 func inBothModes(t *testing.T, test func(*testing.T, *world)) {
 	t.Parallel()
-	for _, nodes := range []int{1, 3} {
+	for _, nodes := range modes {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := &world{t: t, midnight: time.Now()}
