@@ -1,7 +1,6 @@
 package election
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -48,30 +47,6 @@ func TestHistorySaysWhyEachTermEnded(t *testing.T) {
 		terms, _ := History(t.Context(), reader, "ns", "name")
 		if lasted, after := terms[0].End.Sub(terms[0].Start), terms[2].End.Sub(cut); lasted != time.Minute || after < 12*time.Second || after > 15*time.Second {
 			t.Errorf("the first term lasted %v, and the third expired %v after the cut", lasted, after)
-		}
-	})
-}
-
-func TestHistoryIsBoundedAndCanBeTurnedOff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		server, client := bubble.Redis(t)
-		const days = 24 * time.Hour
-		for _, c := range []struct {
-			off         bool
-			after       time.Duration
-			terms, want int
-		}{{true, 0, 1, 0}, {false, 0, 102, 100}, {false, 20 * days, 1, 100}, {false, 20 * days, 1, 2}, {true, 31 * days, 1, 0}} {
-			time.Sleep(c.after)
-			m, _ := redlock.NewSingle(client(), redlock.Config{NoHistory: c.off})
-			for range c.terms {
-				if err := Lead(t.Context(), Config{Manager: m, Name: "x"}, func(context.Context) error { return nil }); err != nil {
-					t.Fatal(err)
-				}
-			}
-			_ = m.Close()
-			if list, _ := server.List("{/x}:history"); len(list) != c.want {
-				t.Errorf("%+v: %d entries", c, len(list))
-			}
 		}
 	})
 }

@@ -162,6 +162,7 @@ func TestSilentMajorityIsNotContention(t *testing.T) {
 
 // The SET waits on its connection. The release takes another one and does not wait.
 func TestLateSetLeavesNoOwnerlessKey(t *testing.T) {
+	t.Parallel()
 	onRealServers(t, func(t *testing.T, s *site) {
 		const ot = 300 * time.Millisecond
 		m := s.manager(t, redlock.Config{OperationTimeout: ot, Attempts: 1, Expiry: 20 * time.Second})
@@ -239,6 +240,7 @@ func TestContextThatHasEndedSendsNothing(t *testing.T) {
 
 // The client repeats commands. The first SET was executed, but its reply was lost.
 func TestLostReplyOfSetIsNotContention(t *testing.T) {
+	t.Parallel()
 	onRealServers(t, func(t *testing.T, s *site) {
 		for name, wrap := range map[string]func(redlock.Node) redlock.Node{
 			"client":     func(n redlock.Node) redlock.Node { return n },

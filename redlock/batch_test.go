@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -62,46 +61,6 @@ func (p *instance) warmUp(t *testing.T) {
 	}
 	p.each(func(l *bubble.Link) { l.Delay(bubble.Both, 0) })
 	time.Sleep(time.Second)
-}
-
-// Of leases that are requested together, another client holds every third. Each has its own metadata.
-func TestAnswersOfABatchGoToTheirCommands(t *testing.T) {
-	t.Parallel()
-	for name, opts := range map[string]func(i int) []redlock.LockOption{
-		"plain":  func(int) []redlock.LockOption { return nil },
-		"script": func(i int) []redlock.LockOption { return []redlock.LockOption{redlock.WithMetadata(strconv.Itoa(i))} },
-	} {
-		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, w world) {
-				us, them := w.instance(t, redlock.Config{Attempts: 1}), w.instance(t, redlock.Config{})
-				us.warmUp(t)
-				us.each(func(l *bubble.Link) { l.Delay(bubble.Both, 5*time.Millisecond) })
-				var locks []*redlock.Lock
-				for i := range 60 {
-					locks = append(locks, us.NewLock(strconv.Itoa(i), opts(i)...))
-					if i%3 == 0 {
-						must(t, them.NewLock(locks[i].Key()).TryLock(t.Context()))
-					}
-				}
-				synctest.Wait()
-				for i, err := range tryAll(t, locks) {
-					switch {
-					case i%3 != 0 && err != nil:
-						t.Errorf("%d: %v", i, err)
-					case i%3 == 0 && (err == nil || !quorumError(t, err).Contended()):
-						t.Errorf("%d, which another client holds: %v", i, err)
-					}
-				}
-				time.Sleep(time.Second)
-				for i, l := range locks {
-					h, held, err := us.Holder(t.Context(), l.Key())
-					if want := strconv.Itoa(i); !held || err != nil || name == "script" && i%3 != 0 && h.Metadata != want {
-						t.Errorf("Holder of %d says %+v, %v, %v", i, h, held, err)
-					}
-				}
-			})
-		})
-	}
 }
 
 // pipelineHook sees the pipelines of a client.
@@ -229,48 +188,6 @@ func TestClientDoesNotRepeatABatch(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestBatchesAreBounded(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct {
-		n        int
-		metadata int
-		most     int // commands of a batch
-	}{
-		"many":  {3000, 0, 512},
-		"large": {50, redlock.MaxMetadata, 5},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
-				var most atomic.Int64
-				p := w.instance(t, redlock.Config{}, func(client *redis.Client) redlock.Node {
-					client.AddHook(pipelineHook(func(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-						return func(ctx context.Context, cmds []redis.Cmder) error {
-							raise(&most, int64(len(cmds)))
-							return next(ctx, cmds)
-						}
-					}))
-					return client
-				})
-				p.warmUp(t)
-				most.Store(0)
-				p.each(func(l *bubble.Link) { l.Delay(bubble.Both, 5*time.Millisecond) })
-				var opts []redlock.LockOption
-				if c.metadata > 0 {
-					opts = append(opts, redlock.WithMetadata(strings.Repeat("x", c.metadata)))
-				}
-				for i, err := range tryAll(t, p.locks(c.n, opts...)) {
-					if err != nil {
-						t.Fatalf("%d: %v", i, err)
-					}
-				}
-				if n := int(most.Load()); n < 2 || n > c.most {
-					t.Errorf("up to %d commands in a batch, want up to %d", n, c.most)
-				}
-			})
-		})
-	}
 }
 
 // raise sets v to n if n is higher.

@@ -29,6 +29,7 @@ func (s *site) awaitUptime(t testing.TB, ttl time.Duration) {
 }
 
 func TestRestartGuard(t *testing.T) {
+	t.Parallel()
 	for name, opts := range map[string][]redlock.LockOption{
 		"plain":          nil,
 		"quorum fencing": {redlock.WithQuorumFencing("fence")},
@@ -114,6 +115,7 @@ func TestRestartedNodeMayHaveTheLease(t *testing.T) {
 // With one Redis, the guard delays a lease until forgotten ones have expired. An attempt that fails because of the guard must not
 // wake other waiters: they would wake each other without end.
 func TestGuardedLockWaitsForARestartedServer(t *testing.T) {
+	t.Parallel()
 	onRealServers(t, func(t *testing.T, s *site) {
 		t.Parallel()
 		const ttl = time.Second

@@ -148,6 +148,7 @@ func TestSubscriptionFollowsTheCommands(t *testing.T) {
 // A Sentinel client closes its connections when another server becomes the primary. The old primary is frozen and closes no
 // connection, and the Manager sends no command that would open one. The subscription still moves.
 func TestSubscriptionOfAnIdleManagerFollowsTheSentinels(t *testing.T) {
+	t.Parallel()
 	d := redistest.StartSentinel(t)
 	c := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: d.Name(), SentinelAddrs: d.Addrs()})
 	t.Cleanup(func() { _ = c.Close() })

@@ -1,6 +1,7 @@
 package redlock_test
 
 import (
+	"flag"
 	"testing"
 
 	"github.com/redis/go-redis/v9/logging"
@@ -10,5 +11,6 @@ import (
 func TestMain(m *testing.M) {
 	logging.Disable() // connections that fail are what much of this is about
 	becomeChild()
+	_ = flag.Set("test.parallel", "6") // parallel tests mostly wait for real servers; the command line overrides this
 	goleak.VerifyTestMain(m)
 }

@@ -122,6 +122,7 @@ func lostReplyIsNoContention(t *testing.T, m *redlock.Manager, srv *redistest.Se
 
 // The two keys of a fenced lease must be in one slot.
 func TestKeysInTwoSlotsAreAnErrorAtOnce(t *testing.T) {
+	t.Parallel()
 	srv := startFor(t, "cluster")
 	m := manager(t, []redlock.Node{cluster(t, srv, srv.Addr())}, redlock.Config{RetryDelay: time.Minute})
 	begin := time.Now()

@@ -68,6 +68,7 @@ func TestForbiddenScriptsAreReportedAtOnce(t *testing.T) {
 }
 
 func TestPlainClientOfAClusterIsReportedAtOnce(t *testing.T) {
+	t.Parallel()
 	members := newCluster(t, 3)
 	for _, s := range members {
 		m := manager(t, connect(t, s), redlock.Config{})
@@ -84,6 +85,7 @@ func TestPlainClientOfAClusterIsReportedAtOnce(t *testing.T) {
 
 // A refused password may be about to change. Lock waits for the expiry of its lease.
 func TestRefusedPassword(t *testing.T) {
+	t.Parallel()
 	s := redistest.Start(t)
 	change := func(password string) {
 		must(t, s.Client().ACLSetUser(t.Context(), "u", "reset", "on", ">"+password, "~*", "&*", "+@all").Err())

@@ -65,6 +65,7 @@ func (e *leakDetector) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 
 // A token is a capability: neither it nor a recognisable part of it is in an error or a log.
 func TestTokensAreInNoErrorAndNoLog(t *testing.T) {
+	t.Parallel()
 	for name, args := range map[string][]string{
 		"healthy servers":       nil,
 		"servers without SET":   {"--rename-command", "SET", ""},

@@ -162,6 +162,7 @@ func newCluster(t *testing.T, n int) []*redistest.Server {
 }
 
 func TestVerifyCluster(t *testing.T) {
+	t.Parallel()
 	members := newCluster(t, 3)
 	alone := redistest.Start(t, redistest.WithClusterMode(), redistest.WithAOF())
 	other := redistest.Start(t, redistest.WithAOF())
@@ -354,6 +355,7 @@ func TestVerifyNamesWhatReplicaAcksLacks(t *testing.T) {
 }
 
 func TestInspectJudgesASentinelClient(t *testing.T) {
+	t.Parallel()
 	d := redistest.StartSentinelWithTwoReplicas(t)
 	c := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: d.Name(), SentinelAddrs: d.Addrs()})
 	t.Cleanup(func() { _ = c.Close() })

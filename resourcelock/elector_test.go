@@ -2,6 +2,7 @@ package resourcelock_test
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"net"
 	"os"
@@ -32,6 +33,7 @@ func TestMain(m *testing.M) {
 	if addr := os.Getenv(addrVariable); addr != "" {
 		leaderProcess(addr)
 	}
+	_ = flag.Set("test.parallel", "6") // parallel tests mostly wait in real time; the command line overrides this
 	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("k8s.io/klog/v2.(*flushDaemon).run.func1"))
 }
 

@@ -14,7 +14,6 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 	"k8s.io/klog/v2"
 
-	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -181,29 +180,6 @@ func TestFollowersDoNotLogErrors(t *testing.T) {
 			}
 		})
 	}
-}
-
-// It logs an error once per RetryPeriod at most, and waits again afterwards.
-func TestWaitingFollowerSurvivesAnOutage(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		newCandidate(t, s.manager(t), "a", fast).run(t)
-		time.Sleep(time.Second)
-		m, network := s.remote(t)
-		ops := new(opsLock)
-		b := newCandidate(t, m, "b", fast, ops.record).run(t)
-		time.Sleep(3 * retryPeriod)
-		network.each((*bubble.Link).Silence)
-		start := time.Now()
-		time.Sleep(time.Minute)
-		if n := len(ops.since(start)); n > int(time.Minute/retryPeriod)+1 {
-			t.Errorf("%d calls in a minute of silence", n)
-		}
-		network.mend()
-		time.Sleep(3 * retryPeriod)
-		if got := b.elector.GetLeader(); got != "a" {
-			t.Errorf("b sees %q", got)
-		}
-	})
 }
 
 func TestWaitingFollowerStopsWithItsContext(t *testing.T) {

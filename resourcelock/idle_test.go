@@ -12,6 +12,7 @@ import (
 )
 
 func TestWaitingFollowerSendsAlmostNothing(t *testing.T) {
+	t.Parallel()
 	s := redistest.Start(t)
 	lock := newLock(t, realManager(t, s.Addr()), "idle", "leader")
 	rec := recordOf(lock, time.Hour)
@@ -28,6 +29,7 @@ func TestWaitingFollowerSendsAlmostNothing(t *testing.T) {
 
 // With client-go's durations that is less than 0.1 commands per second.
 func TestWaitingFollowerSendsOneCommandPerTTL(t *testing.T) {
+	t.Parallel()
 	const ttl, renewal, spell = 2 * time.Second, 100 * time.Millisecond, 6 * time.Second
 	s := redistest.Start(t)
 	leader := newLock(t, realManager(t, s.Addr()), "idle", "leader")

@@ -144,6 +144,7 @@ func start(t *testing.T, m manager.Manager) (stop func(), result <-chan error) {
 
 // The second manager starts its Runnables only after those of the first have ended and the lease is released.
 func TestManagersWithoutAnAPIServerHandOver(t *testing.T) {
+	t.Parallel()
 	three := redistest.Redlock(t)
 	for name, v := range map[string]struct {
 		addrs  []string
@@ -191,6 +192,7 @@ func TestManagersWithoutAnAPIServerHandOver(t *testing.T) {
 }
 
 func TestFollowerServesProbesAndWebhooks(t *testing.T) {
+	t.Parallel()
 	lease, addr := redistest.Key(t), redistest.Single(t)
 	certPEM, keyPEM, err := cert.GenerateSelfSignedCertKey("localhost", []net.IP{net.IPv4(127, 0, 0, 1)}, nil)
 	if err != nil {
@@ -300,6 +302,7 @@ func TestDeletedLeaseStopsTheManager(t *testing.T) {
 
 // A Runnable that does not need leader election ends slowly. The work of the leader ends at once all the same.
 func TestLossEndsTheWorkBeforeSlowRunnables(t *testing.T) {
+	t.Parallel()
 	t.Run("while it leads", func(t *testing.T) { testLossBeforeSlowRunnables(t, false) })
 	t.Run("after it was asked to step down", func(t *testing.T) { testLossBeforeSlowRunnables(t, true) })
 }
@@ -355,6 +358,7 @@ func (s *slowServer) Start(ctx context.Context) error {
 // Without the lock as a Runnable the manager stops when client-go does, within its RenewDeadline. Its work never runs under
 // another epoch.
 func TestDeletedLeaseStopsAManagerWithoutTheRunnable(t *testing.T) {
+	t.Parallel()
 	lease, addr := redistest.Key(t), redistest.Single(t)
 	ttl, deadline, retry := 3*time.Second, 2*time.Second, 200*time.Millisecond
 	d := new(diary)
@@ -389,6 +393,7 @@ func TestDeletedLeaseStopsAManagerWithoutTheRunnable(t *testing.T) {
 
 // The managers are unmodified, with client-go's durations.
 func TestHandoverBetweenManagersTakesMilliseconds(t *testing.T) {
+	t.Parallel()
 	for name, addrs := range map[string][]string{"single": {redistest.Single(t)}, "Redlock": redistest.Redlock(t)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -60,6 +60,7 @@ func leaderProcess(addr string) {
 
 // The process is paused for two LeaseDurations, and another one leads under a higher epoch. The first one also cancels its work.
 func TestPausedProcessLearnsOfTheLossFromItsFirstCall(t *testing.T) {
+	t.Parallel()
 	addr := redistest.Start(t).Addr()
 	child, lines := process.StartSelf(t, addrVariable+"="+addr)
 	await := func(want string) {

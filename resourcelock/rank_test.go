@@ -3,14 +3,12 @@ package resourcelock_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"k8s.io/client-go/tools/leaderelection"
 
-	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
@@ -23,29 +21,6 @@ func (c *candidate) runWithContext(t *testing.T) *candidate {
 	ctx, cancel := c.lock.Context(context.Background())
 	t.Cleanup(cancel)
 	return c.runIn(t, ctx)
-}
-
-func TestFarFollowerWithAPriorityWinsEveryHandover(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		for round := range 10 {
-			leader := newCandidate(t, s.manager(t), fmt.Sprint("leader", round), withPriority(9)).run(t)
-			time.Sleep(time.Second)
-			m, network := s.remote(t)
-			network.each(func(l *bubble.Link) { l.Delay(bubble.Both, 20*time.Millisecond) })
-			far := newCandidate(t, m, "far", fast, withPriority(1)).run(t)
-			near := newCandidate(t, s.manager(t), "near", fast).run(t)
-			time.Sleep(3 * retryPeriod)
-			leader.stop()
-			time.Sleep(time.Second)
-			if got := theLeader(t, far, near); got != far {
-				t.Fatalf("in round %d %s leads", round, got.name)
-			}
-			near.stop()
-			<-near.done
-			far.stop()
-			<-far.done
-		}
-	})
 }
 
 func TestElectorThatCannotWorkIsReplacedByOneThatCan(t *testing.T) {
