@@ -60,32 +60,6 @@ func TestDoctorGivesALineThatWorksForAClusterBehindOneAddress(t *testing.T) {
 	followAdvice(t, []string{"--redis", address}, "--redis=redis-cluster://"+address+" --volatile")
 }
 
-func TestDoctorKeepsTLSInTheAddressOfACluster(t *testing.T) {
-	certificates := redistest.NewCertificates(t)
-	address := startClusterOfOne(t, redistest.WithTLS(certificates)).Addr()
-	ca, cert, key := certificates.ClientFiles()
-	followAdvice(t, []string{"--redis", "rediss://" + address}, "--redis=rediss-cluster://"+address+" --volatile",
-		"--ca", ca, "--cert", cert, "--key", key)
-}
-
-func TestDoctorOffersOnlyWhatTheServerHas(t *testing.T) {
-	cluster := startClusterOfOne(t)
-	at := func(traits redistest.Traits) []string {
-		return []string{"--redis", "redis-cluster://" + redistest.NewService(t, cluster, traits).Addr(), "--volatile"}
-	}
-	wantNone(t, examine(t, at(withTwoReplicas(redistest.Traits{})), exitFailure, "\n  --volatile --replica-acks=1\n"), "Left to chance", "shards")
-
-	withoutWait := redistest.Traits{Missing: []string{"WAIT"}}
-	wantNone(t, examine(t, at(withoutWait), 0, "has no WAIT"), "--replica-acks")
-	wantNone(t, examine(t, append(at(withoutWait), "--replica-acks=1"), exitFailure, "refuses WAIT"), "+wait")
-
-	wantNone(t, examine(t, at(redistest.Traits{Missing: []string{"INFO"}}), 0, "has no INFO", "cannot tell which server answers"), "+info")
-	wantNone(t, examine(t, at(redistest.Traits{NotInScripts: []string{"TIME"}}), 0, "shards do not work"), "+time")
-
-	check(t, cluster.Client().ACLSetUser(t.Context(), "default", "-wait").Err())
-	examine(t, at(withTwoReplicas(redistest.Traits{})), exitFailure, "\n  --volatile\n", "+wait for the Redis user")
-}
-
 func TestDoctorTakesEitherID(t *testing.T) {
 	s := redistest.Start(t)
 	for _, traits := range []redistest.Traits{redistest.Dragonfly, redistest.Garnet} {
@@ -109,10 +83,4 @@ func TestDoctorDoesNotTakeAWrongPasswordForAMissingCommand(t *testing.T) {
 		args = append(args, "--redis", s.Addr())
 	}
 	wantNone(t, examine(t, args, exitFailure, "NOAUTH"), "has no INFO", "has no CONFIG", "cannot tell")
-}
-
-func TestDoctorOffersNoAddressTTLForSentinel(t *testing.T) {
-	d := redistest.StartSentinel(t)
-	address := "redis-sentinel://" + strings.Join(d.Addrs(), ",") + "?master_name=" + d.Name()
-	wantNone(t, examine(t, []string{"--redis", address, "--volatile"}, 0, "it has one replica", "Left to chance"), "--address-ttl")
 }

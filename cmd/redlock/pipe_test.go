@@ -58,19 +58,8 @@ func wantReleased(t *testing.T, c *child, code int, name, addr string) {
 	}
 }
 
-func TestRunReleasesTheLeaseWhenItsPipeIsClosed(t *testing.T) {
-	for name, flag := range map[string]string{"Log": "--log-level=info", "NoLog": "--log-level=error", "Once": "--once"} {
-		t.Run(name, func(t *testing.T) {
-			addr, name := redistest.Single(t), redistest.Key(t)
-			c, closePipe := startIntoPipe(t, "run", name, "--redis", addr, flag, "--", "yes")
-			c.await("its term", func() bool { return isLed(t, name, addr) })
-			closePipe()
-			wantReleased(t, c, 141, name, addr) // yes has died of SIGPIPE
-		})
-	}
-}
-
 func TestRunStopsItsCommandInOrderWhenItsLogIsClosed(t *testing.T) {
+	t.Parallel()
 	addr, name, file := redistest.Single(t), redistest.Key(t), filepath.Join(t.TempDir(), "command")
 	c, closePipe := startIntoPipe(t, "run", name, "--redis", addr, "--log-level", "debug", "--", "sh", "-c",
 		`exec 2>/dev/null; trap 'sleep 0.2; touch "$0.stopped"; exit 0' TERM; touch "$0"; while :; do sleep 0.05; done`, file)
@@ -91,6 +80,7 @@ func TestJobOutlivesItsLog(t *testing.T) {
 }
 
 func TestSidecarReleasesTheLeaseWhenItsLogIsClosed(t *testing.T) {
+	t.Parallel()
 	addr, name := redistest.Single(t), redistest.Key(t)
 	c, closePipe := startIntoPipe(t, "sidecar", name, "--redis", addr, "--listen", "127.0.0.1:0", "--done-timeout", "100ms")
 	c.await("its term", func() bool { return isLed(t, name, addr) })

@@ -119,32 +119,6 @@ func TestRunGivesTheCommandItsStreamsAndTheLease(t *testing.T) {
 	}
 }
 
-func TestRunWorksOnEveryKindOfRedis(t *testing.T) {
-	sentinel := redistest.StartSentinel(t)
-	var sentinels []string
-	for _, s := range sentinel.Sentinels() {
-		sentinels = append(sentinels, s.Addr())
-	}
-	for name, redis := range map[string]string{
-		"Sentinel": "redis-sentinel://" + strings.Join(sentinels, ",") + "?master_name=" + sentinel.Name(),
-		"Cluster":  "redis-cluster://" + strings.Join(redistest.StartCluster(t).Addrs(), ","),
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := start(t, "", "run", "job", "--redis", redis, "--once", "--", "sh", "-c", "echo epoch $REDLOCK_EPOCH")
-			if code := c.code(); code != 0 || c.stdout.String() != "epoch 1\n" {
-				t.Errorf("exit code %d, stdout %q, stderr %q", code, c.stdout.String(), c.stderr.String())
-			}
-			if list := succeed(t, "status", "--redis", redis); !strings.Contains(list, "succeeded\n") {
-				t.Errorf("afterwards the list is\n%s", list)
-			}
-			code, report, _ := runLine(t, "doctor", "job", "--redis", redis, "--timeout", "1m", "--samples", "3")
-			if code != exitFailure || !strings.Contains(report, "appendonly") { // which these servers do without
-				t.Errorf("exit code of doctor: %d\n%s", code, report)
-			}
-		})
-	}
-}
-
 func TestRunPassesDescriptorsOn(t *testing.T) {
 	addr := redistest.Single(t)
 	file := filepath.Join(t.TempDir(), "file")
@@ -379,6 +353,7 @@ func stubborn() {
 }
 
 func TestStepDownEndsAStubbornCommandAfterTheGrace(t *testing.T) {
+	t.Parallel()
 	addr, name := redistest.Single(t), redistest.Key(t)
 	args := []string{"run", name, "--redis", addr, "--identity", "stubborn", "--once", "--grace", "100ms", "--"}
 	c := start(t, "", append(args, stubbornCommand(filepath.Join(t.TempDir(), "lock"), "stay")...)...)

@@ -10,6 +10,7 @@ import (
 )
 
 func TestStepDownHandsOver(t *testing.T) {
+	t.Parallel()
 	addr, name := redistest.Single(t), redistest.Key(t)
 	runCandidate(t, addr, "", name, "first")
 	args := []string{"step-down", name, "--redis", addr}

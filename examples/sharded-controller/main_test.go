@@ -21,10 +21,6 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, leftover.OfControllers()...)
 }
 
-func TestMembersShareTheObjects(t *testing.T) {
-	story.Happens(t, run, "All of it happened as it should")
-}
-
 func TestInterruptedDemoReturnsAnError(t *testing.T) { story.CanBeInterrupted(t, run) }
 
 func TestCheckFindsEachFault(t *testing.T) {

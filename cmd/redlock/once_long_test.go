@@ -1,0 +1,53 @@
+//go:build long && (linux || darwin)
+
+package main
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+)
+
+func TestOnlyARunThatEndsByItselfCounts(t *testing.T) { // and not with EX_TEMPFAIL
+	addrs := []string{redistest.Single(t)}
+	failing := newMachines(t, addrs, "exit 3")
+	if a, b := failing.start().code(), failing.start().code(); a != 3 || b != 0 {
+		t.Errorf("exit codes %d and %d", a, b)
+	}
+	failing.wantRuns(1)
+	killed := newMachines(t, addrs, "kill -9 $$")
+	if a, b := killed.start().code(), killed.start().code(); a != 128+9 || b != 128+9 {
+		t.Errorf("exit codes %d and %d", a, b)
+	}
+	killed.wantRuns(2)
+	unable := newMachines(t, addrs, "exit 75")
+	if a, b := unable.start().code(), unable.start().code(); a != 75 || b != 75 {
+		t.Errorf("exit codes %d and %d", a, b)
+	}
+	unable.wantRuns(2)
+}
+
+// A job that is told to end may be incomplete.
+func TestRunThatWasToldToEndCountsIfItSucceeds(t *testing.T) {
+	addrs := []string{redistest.Single(t)}
+	for code, runs := range map[int]int{0: 1, 1: 2} {
+		m := newMachines(t, addrs, fmt.Sprintf(`trap 'exit %d' TERM; echo >"$0.ready"; while :; do sleep 0.01; done`, code))
+		first := m.start()
+		first.await("the job", func() bool { _, err := os.Stat(m.file + ".ready"); return err == nil })
+		check(t, first.Signal(syscall.SIGTERM))
+		if got := first.code(); got != code {
+			t.Errorf("exit code %d, want %d", got, code)
+		}
+		second := m.start()
+		second.await("a second run, or the end", func() bool {
+			text, _ := os.ReadFile(m.file)
+			return strings.Count(string(text), "\n") == 2 || second.ended()
+		})
+		m.wantRuns(runs)
+		second.Kill()
+	}
+}

@@ -1,0 +1,54 @@
+//go:build long && (linux || darwin)
+
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/redlock"
+	"github.com/ndyakov/go-redlock/shards"
+)
+
+func TestStatusShowsGroupsNamespacesAndWhatIsUnknown(t *testing.T) {
+	t.Parallel()
+	s := redistest.Start(t)
+	m, err := redlock.NewSingle(s.Client())
+	check(t, err)
+	var member, led sync.WaitGroup
+	t.Cleanup(func() { member.Wait(); _ = m.Close() })
+	led.Add(12)
+	member.Go(func() {
+		_ = shards.Run(t.Context(), shards.Config{Manager: m, Namespace: "shop", Name: "settle", Identity: "a\u009b", Shards: 12,
+			Work: func(context.Context, int) error { led.Done(); return nil }})
+	})
+	led.Wait()
+	status := func(args string) string {
+		return succeed(t, strings.Fields("status --timeout=10s --redis="+s.Addr()+" "+args)...)
+	}
+	for args, want := range map[string]string{
+		"":               `There are some in "shop"`,
+		"typo":           `No election or job "typo" is known`,
+		"-A":             `^NAMESPACE.*\nshop +settle +12 of 12 shards led.*\n$`,
+		"settle -n shop": `(?s)MEMBER.*settle/2 .*settle/9 .*settle/10 `,
+	} {
+		if out := status(args); !regexp.MustCompile(want).MatchString(out) {
+			t.Errorf("status %s:\n%s", args, out)
+		}
+	}
+	var list []struct{ Identity string }
+	if check(t, yaml.Unmarshal([]byte(status("-n shop -o yaml")), &list)); len(list) != 12 || list[0].Identity != "a\u009b" {
+		t.Errorf("%q", list)
+	}
+	s.Client().Eval(t.Context(), `for i = 1, 1500 do redis.call('SET', '{/' .. i .. '}:epoch', 1) end`, nil)
+	if check(t, json.Unmarshal([]byte(status("-o json")), &list)); len(list) != 1500 {
+		t.Errorf("%d of 1500 are listed", len(list))
+	}
+}
