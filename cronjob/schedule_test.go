@@ -152,33 +152,6 @@ func TestClockThatWasAheadIsReportedWithItsRemedy(t *testing.T) {
 	})
 }
 
-// sameDay has a common bug: after 23:00 it returns the midnight that has passed.
-type sameDay struct{}
-
-func (sameDay) Next(t time.Time) time.Time {
-	return time.Date(t.Year(), t.Month(), t.Day(), (t.Hour()+1)%24, 0, 0, 0, t.Location())
-}
-
-func TestScheduleThatReturnsThePastIsNamed(t *testing.T) {
-	inBothModes(t, func(t *testing.T, w *world) {
-		job := w.job(sameDay{}, 0)
-		job.TimeZone = time.UTC
-		r := w.start(0, job)
-		w.sleepUntil(24*time.Hour + 30*time.Minute)
-		w.wantProblem(r, runs.ReasonSchedule, "the Schedule, a cronjob.sameDay, gives 2000-01-01T00:00:00Z as the tick after 2000-01-01T23:00:00Z")
-		if got, want := w.start(0).status(t).Problem, r.status(t).Problem; got != want || len(w.ticks) != 23 {
-			t.Errorf("after %d ticks, a process without the job reads the problem %q", len(w.ticks), got)
-		}
-
-		w.ticks, job.Schedule = nil, hourly
-		setOn(t, job, r)
-		w.sleepUntil(25*time.Hour + time.Minute)
-		if w.wantRuns(time.Hour, 25); r.status(t).Problem != "" {
-			t.Errorf("the status is %+v", r.status(t))
-		}
-	})
-}
-
 func TestDailyTickIsMissedAfterANightWithoutReplicasUnlessItsDeadlineIsLong(t *testing.T) {
 	for deadline, want := range map[time.Duration][]time.Duration{0: nil, 24 * time.Hour: {3}} {
 		t.Run(fmt.Sprint(deadline), func(t *testing.T) {

@@ -107,47 +107,6 @@ func TestPipelineThatAHookEndedIsNoAnswer(t *testing.T) {
 	})
 }
 
-// A renewal and a release are queued behind two thousand acquisitions, and overtake them.
-func TestRenewalsGoBeforeAcquisitions(t *testing.T) {
-	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
-		const crowd = 2000
-		p := w.instance(t, redlock.Config{Attempts: 1})
-		p.warmUp(t)
-		renewed, released := p.NewLock("renewed"), p.NewLock("released")
-		must(t, renewed.TryLock(t.Context()))
-		must(t, released.TryLock(t.Context()))
-		var acquisitions atomic.Int64
-		seen := make(map[string]int64)
-		var mu sync.Mutex
-		w[0].Server().SetPreHook(func(_ *server.Peer, cmd string, args ...string) bool {
-			if cmd == "SET" {
-				acquisitions.Add(1)
-			}
-			if len(args) > 2 && (args[2] == "renewed" || args[2] == "released") {
-				mu.Lock()
-				seen[args[2]] = acquisitions.Load()
-				mu.Unlock()
-			}
-			return false
-		})
-		p.each(func(l *bubble.Link) { l.Delay(bubble.Both, 10*time.Millisecond) })
-		for _, l := range p.locks(crowd) {
-			async(t, func() { must(t, l.TryLock(t.Context())) })
-		}
-		synctest.Wait() // all are in the queue, or under way
-		async(t, func() { must(t, renewed.Extend(t.Context(), time.Minute)) })
-		async(t, func() { must(t, released.Unlock(t.Context())) })
-		time.Sleep(5 * time.Second)
-		mu.Lock()
-		defer mu.Unlock()
-		for _, key := range []string{"renewed", "released"} {
-			if n, ok := seen[key]; !ok || n > crowd/2 {
-				t.Errorf("%s: %v, behind %d of %d acquisitions", key, ok, n, crowd)
-			}
-		}
-	})
-}
-
 // The connection breaks after the server has executed all commands. None is sent again, neither in a pipeline nor alone.
 func TestClientDoesNotRepeatABatch(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {

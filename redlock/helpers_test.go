@@ -214,8 +214,8 @@ func (s *site) wantFree(t testing.TB, key string, within time.Duration) {
 
 func eventually(t testing.TB, within time.Duration, what string, ok func() bool) {
 	t.Helper()
-	for end := time.Now().Add(within); ; time.Sleep(2 * time.Millisecond) {
-		late := time.Now().After(end) // before the look, which a busy machine can interrupt for long
+	for begin := time.Now(); ; time.Sleep(pauseAfter(time.Since(begin))) {
+		late := time.Since(begin) > within // before the look, which a busy machine can interrupt for long
 		if ok() {
 			return
 		}
@@ -223,6 +223,14 @@ func eventually(t testing.TB, within time.Duration, what string, ok func() bool)
 			t.Fatalf("after %v it is not so that %s", within, what)
 		}
 	}
+}
+
+// pauseAfter returns the time between two looks. A wait of many seconds should not send thousands of commands.
+func pauseAfter(waited time.Duration) time.Duration {
+	if waited < time.Second {
+		return 2 * time.Millisecond
+	}
+	return 20 * time.Millisecond
 }
 
 func must(t testing.TB, err error) {

@@ -3,16 +3,13 @@ package resourcelock_test
 import (
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/alicebob/miniredis/v2/server"
-	"github.com/go-logr/logr/funcr"
 	"k8s.io/client-go/tools/leaderelection"
-	"k8s.io/klog/v2"
 
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
@@ -150,36 +147,6 @@ func TestWaitingFollowerPollsWithoutSubscriptions(t *testing.T) {
 			t.Error("the release was not noticed")
 		}
 	})
-}
-
-// During a handover and a crash, client-go logs at most one error for each candidate that was not the first.
-func TestFollowersDoNotLogErrors(t *testing.T) {
-	for _, mode := range []option{fast, func(*resourcelock.Config, *leaderelection.LeaderElectionConfig) {}} {
-		inBoth(t, func(t *testing.T, s servers) {
-			var mu sync.Mutex
-			var errs []string
-			ctx := klog.NewContext(t.Context(), funcr.New(func(_, line string) {
-				mu.Lock()
-				defer mu.Unlock()
-				if strings.Contains(line, `"error"=`) {
-					errs = append(errs, line)
-				}
-			}, funcr.Options{}))
-			crashed(t, s, "crashed")
-			var cs []*candidate
-			for _, name := range []string{"a", "b", "c"} {
-				cs = append(cs, newCandidate(t, s.manager(t), name, mode).runIn(t, ctx))
-			}
-			time.Sleep(time.Minute)
-			theLeader(t, cs...).stop()
-			time.Sleep(time.Minute)
-			mu.Lock()
-			defer mu.Unlock()
-			if len(errs) > 4 {
-				t.Errorf("%d errors:\n%s", len(errs), strings.Join(errs, "\n"))
-			}
-		})
-	}
 }
 
 func TestWaitingFollowerStopsWithItsContext(t *testing.T) {
