@@ -111,7 +111,8 @@ func TestReleaseOfALeaseThatTheMajorityLost(t *testing.T) {
 // The reply to the release is lost. A repetition by the client would report that the key is gone.
 func TestLostReplyOfTheReleaseIsNoLoss(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
-		l := s.manager(t, redlock.Config{}, func(o *redis.Options) { o.MaxRetries = 3 }).NewLock(redistest.Key(t))
+		cfg := redlock.Config{OperationTimeout: 5 * time.Second} // the cut must end the release, also on a busy machine
+		l := s.manager(t, cfg, func(o *redis.Options) { o.MaxRetries = 3 }).NewLock(redistest.Key(t))
 		for _, part := range []string{"string.sub(held", ":released"} { // the text of the script, and, when it is known, its arguments
 			must(t, l.TryLock(t.Context()))
 			for _, p := range s.proxies {
