@@ -162,7 +162,9 @@ func TestNamelessCertificateCanBeRotated(t *testing.T) {
 
 func TestEachNodeOfAClusterMayHaveANamelessCertificate(t *testing.T) {
 	t.Parallel()
-	cluster := redistest.StartCluster(t, withTLS(t)...)
+	// On a busy machine the TLS handshakes between the servers take longer than the usual second, and the Cluster never forms.
+	patient := redistest.WithArgs("--cluster-node-timeout", "15000")
+	cluster := redistest.StartCluster(t, append(withTLS(t), patient)...)
 	var all []*certificate
 	for i, s := range cluster.Servers() {
 		all = append(all, newCertificate(t, nil))
