@@ -6,7 +6,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/electorhook"
 )
 
-// Only this file and crash_test.go use more than the released API. Without them, the package also runs against earlier releases.
+// Only this file and crash*_test.go use more than the released API. Without them, the package also runs against earlier releases.
 
 func init() { asManagerLock = electorhook.ForManager }
 
