@@ -42,13 +42,14 @@ help: ## list the targets
 
 .PHONY: test
 test: redis-server c-compiler ## the quick tests of every product package, with the race detector and real redis-server processes
-	$(GO) test $(RACE) $(TESTFLAGS) $(addsuffix /...,./redlock ./resourcelock ./cmd ./shards ./election ./connect ./cronjob ./redlockctrl ./electiontest ./fenced ./examples ./internal ./test/sim/orlease)
+	$(GO) test $(RACE) $(TESTFLAGS) $(addsuffix /...,./redlock ./resourcelock ./cmd ./shards ./election ./connect ./cronjob ./redlockctrl ./electiontest ./fenced ./examples) \
+		$$($(GO) list ./internal/... | grep -v /testkit/)
 	@set -e; for module in $(filter integrations/%,$(NESTED)); do $(GO) -C $$module test $(RACE) $(TESTFLAGS) ./...; done
 
 .PHONY: test-long
 test-long: redis-server c-compiler prometheus sqlite3 interpreters ## the tests with the build tag long, which need other programs or much time, and the suites in test/
 	@GO="$(GO)" hack/test-long.sh $(RACE) $(TESTFLAGS)
-	$(GO) test $(RACE) -p 1 $(TESTFLAGS) ./test/... ./hack/...
+	$(GO) test $(RACE) -p 1 $(TESTFLAGS) ./test/... ./hack/... ./internal/testkit/...
 	$(GO) -C examples/cron test $(RACE) $(TESTFLAGS) ./...
 
 .PHONY: test-versions

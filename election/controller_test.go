@@ -54,7 +54,7 @@ func request(name string) reconcile.Request {
 func TestWarmControllerReconcilesInItsTermOnly(t *testing.T) {
 	p := newProcess(t, redistest.Start(t).Addr())
 	key := "{ns/warm}:lease"
-	other := p.m.NewLock(key, redlock.WithFencingToken("{ns/warm}:epoch"))
+	other := p.m.NewLock(key, redlock.WithQuorumFencing("{ns/warm}:epoch"))
 	if err := other.TryLock(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
-	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
 func TestManagerEndsWithTheCausesAndReasonsOfAnElection(t *testing.T) {
@@ -58,7 +57,7 @@ func TestManagerEndsWithTheCausesAndReasonsOfAnElection(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			if err := mgr.Start(ctx); !errors.Is(err, want) || errors.Is(err, resourcelock.ErrSteppedDown) == (want == election.ErrLost) {
+			if err := mgr.Start(ctx); !errors.Is(err, want) || errors.Is(err, election.ErrSteppedDown) == (want == election.ErrLost) {
 				t.Errorf("Start returns %v, want %v", err, want)
 			}
 			if got := <-cause; want == election.ErrLost && !errors.Is(got, want) {

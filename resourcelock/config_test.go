@@ -41,7 +41,7 @@ func offline(t *testing.T, n int) *redlock.Manager {
 		t.Cleanup(func() { _ = c.Close() })
 		nodes = append(nodes, c)
 	}
-	m, err := redlock.New(nodes...)
+	m, err := redlock.NewWithConfig(redlock.Config{}, nodes...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -95,7 +95,7 @@ func (n network) mend()    { n.each((*bubble.Link).Mend) }
 
 func managerOf(t *testing.T, nodes []redlock.Node) *redlock.Manager {
 	t.Helper()
-	m, err := redlock.New(nodes...)
+	m, err := redlock.NewWithConfig(redlock.Config{}, nodes...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,7 +39,7 @@ func realManager(t *testing.T, addrs ...string) *redlock.Manager {
 		t.Cleanup(func() { _ = c.Close() })
 		nodes = append(nodes, c)
 	}
-	m, err := redlock.New(nodes...)
+	m, err := redlock.NewWithConfig(redlock.Config{}, nodes...)
 	if err != nil {
 		t.Fatal(err)
 	}

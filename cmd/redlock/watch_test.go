@@ -21,7 +21,7 @@ import (
 func runCandidate(t *testing.T, addr, namespace, name, identity string) (resign func()) {
 	t.Helper()
 	client := redis.NewClient(&redis.Options{Addr: addr})
-	m, err := redlock.New(client)
+	m, err := redlock.NewSingle(client)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -138,7 +138,7 @@ func (w *world) elect(names, identities []string) {
 		clients = append(clients, client)
 		nodes = append(nodes, client)
 	}
-	m, err := redlock.New(nodes...)
+	m, err := redlock.NewWithConfig(redlock.Config{}, nodes...)
 	if err != nil {
 		w.t.Fatal(err)
 	}

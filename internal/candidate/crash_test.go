@@ -74,7 +74,7 @@ func (c *cluster) manager() *redlock.Manager {
 	for _, server := range c.servers {
 		nodes = append(nodes, bubble.NewLink(server).Client(c.t))
 	}
-	m, err := redlock.New(nodes...)
+	m, err := redlock.NewWithConfig(redlock.Config{}, nodes...)
 	c.must(err)
 	c.t.Cleanup(func() { _ = m.Close() })
 	return m

@@ -23,7 +23,7 @@ var usual = Attempt{LeaseDuration: DefaultLeaseDuration, RenewEvery: DefaultRetr
 func inBubble(t *testing.T, test func(*testing.T, *miniredis.Miniredis, Config)) {
 	synctest.Test(t, func(t *testing.T) {
 		server, client := bubble.Redis(t)
-		m := must(redlock.New(client()))
+		m := must(redlock.NewSingle(client()))
 		defer m.Close()
 		test(t, server, Config{Manager: m, Name: "name", RetryPeriod: DefaultRetryPeriod})
 	})

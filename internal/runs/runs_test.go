@@ -24,7 +24,7 @@ const lastRunKey = "{/job}:last-run"
 func inBubble(t *testing.T, test func(*testing.T, *miniredis.Miniredis, Settings)) {
 	synctest.Test(t, func(t *testing.T) {
 		server, client := bubble.Redis(t)
-		m, err := redlock.New(client())
+		m, err := redlock.NewSingle(client())
 		check(t, err)
 		defer m.Close()
 		test(t, server, Settings{Manager: m, Identity: "a", Expiry: time.Minute})

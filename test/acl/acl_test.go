@@ -180,7 +180,7 @@ func TestGuardedUser(t *testing.T) {
 	defer cancel()
 	guarded := redlock.Config{Expiry: 200 * time.Millisecond, OperationTimeout: time.Second, RestartGuard: true}
 	s := newServer(t, append(documented(t), "+info"))
-	if err := s.manager(t, guarded).NewLock(leaseKey, redlock.WithFencingToken(counterKey)).Lock(ctx); err != nil {
+	if err := s.manager(t, guarded).NewLock(leaseKey, redlock.WithQuorumFencing(counterKey)).Lock(ctx); err != nil {
 		t.Error(err)
 	}
 	if refused := s.refused(t); len(refused) > 0 {
@@ -226,7 +226,7 @@ func TestElectionWithoutChannels(t *testing.T) {
 		}
 		return goRun(t, run)
 	}
-	dead := s.manager(t).NewLock(leaseKey, redlock.WithFencingToken(counterKey), redlock.WithExpiry(time.Second))
+	dead := s.manager(t).NewLock(leaseKey, redlock.WithQuorumFencing(counterKey), redlock.WithExpiry(time.Second))
 	if err := dead.TryLock(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -256,9 +256,9 @@ var uses = map[string]func(*testing.T, *server) error{
 func fenced(t *testing.T, s *server) error {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
-	first := s.manager(t).NewLock(leaseKey, redlock.WithFencingToken(counterKey), redlock.WithExpiry(time.Minute))
+	first := s.manager(t).NewLock(leaseKey, redlock.WithQuorumFencing(counterKey), redlock.WithExpiry(time.Minute))
 	waiting := s.manager(t)
-	second := waiting.NewLock(leaseKey, redlock.WithFencingToken(counterKey))
+	second := waiting.NewLock(leaseKey, redlock.WithQuorumFencing(counterKey))
 	if err := first.TryLock(ctx); err != nil {
 		return err
 	}

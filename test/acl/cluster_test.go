@@ -58,7 +58,7 @@ func leaseOnCluster(t *testing.T, rules []string) (refused []string, err error) 
 		t.Fatal(err)
 	}
 	defer m.Close()
-	lock := m.NewLock(leaseKey, redlock.WithFencingToken(counterKey))
+	lock := m.NewLock(leaseKey, redlock.WithQuorumFencing(counterKey))
 	if err = lock.TryLock(t.Context()); err == nil {
 		err = lock.Unlock(t.Context())
 	}

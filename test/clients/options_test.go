@@ -85,7 +85,7 @@ func TestOddClientThatLosesAReply(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := start(t, 1)
-			for i, options := range [][]redlock.LockOption{nil, {redlock.WithFencingToken("fence")}} {
+			for i, options := range [][]redlock.LockOption{nil, {redlock.WithQuorumFencing("fence")}} {
 				m := d.manager(t, s, redlock.Config{Expiry: time.Minute, Attempts: 1})
 				acquire(t, m.NewLock("first")) // there is a connection
 				must(t, d.servers[0].Client().Del(t.Context(), "first").Err())

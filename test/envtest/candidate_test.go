@@ -195,7 +195,7 @@ func (p plan) leases() (m *redlock.Manager, closeAll func(), err error) {
 		clients = append(clients, c)
 		nodes = append(nodes, c)
 	}
-	m, err = redlock.New(nodes...)
+	m, err = redlock.NewWithConfig(redlock.Config{}, nodes...)
 	return m, func() {
 		if m != nil {
 			_ = m.Close()

@@ -213,7 +213,7 @@ func (w *world) managerOf(addrs []string) *redlock.Manager {
 		w.t.Cleanup(func() { _ = c.Close() })
 		nodes = append(nodes, c)
 	}
-	m, err := redlock.New(nodes...)
+	m, err := redlock.NewWithConfig(redlock.Config{}, nodes...)
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -62,7 +62,7 @@ func TestClosedIdleTLSConnectionsCostNoOperation(t *testing.T) {
 				for i := range locks {
 					key := fmt.Sprintf("{%d-%d}", n, i)
 					if locks[i] = m.NewLock(key); i%2 == 1 {
-						locks[i] = m.NewLock(key, redlock.WithFencingToken(key+":fence"))
+						locks[i] = m.NewLock(key, redlock.WithQuorumFencing(key+":fence"))
 					}
 				}
 				extend := func(l *redlock.Lock, ctx context.Context) error { return l.Extend(ctx, 10*time.Minute) }

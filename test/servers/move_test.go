@@ -77,10 +77,10 @@ func ttlWhereItMoves(t *testing.T, m *redistest.Move, key string) time.Duration 
 // tryLock tries to acquire the lease, as another process.
 func tryLock(t *testing.T, x *contest) error {
 	t.Helper()
-	m, err := redlock.New(x.deployment(t)...)
+	m, err := redlock.NewWithConfig(redlock.Config{}, x.deployment(t)...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = m.Close() })
-	return m.NewLock(x.leaseKey(), redlock.WithFencingToken(x.counterKey())).TryLock(t.Context())
+	return m.NewLock(x.leaseKey(), redlock.WithQuorumFencing(x.counterKey())).TryLock(t.Context())
 }

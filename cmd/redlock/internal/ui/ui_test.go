@@ -108,7 +108,7 @@ func TestStateTellsNodesAndLeasesOnThem(t *testing.T) {
 		cfg.Nodes = append(cfg.Nodes, conn.Node{Name: s.Addr(), Client: client})
 		nodes = append(nodes, client)
 	}
-	m, err := redlock.New(nodes...)
+	m, err := redlock.NewWithConfig(redlock.Config{}, nodes...)
 	if err != nil {
 		t.Fatal(err)
 	}
