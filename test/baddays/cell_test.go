@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 const (
@@ -139,13 +140,7 @@ func (c *cell) leader() *replica {
 
 func (c *cell) other(r *replica) *replica { return c.replicas[1-r.index] }
 
-func (c *cell) await(what string, holds func() bool) {
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			c.t.Fatalf("it did not happen within %v that %s", patience, what)
-		}
-	}
-}
+func (c *cell) await(what string, holds func() bool) { wait.For(c.t, patience, what, holds) }
 
 func must(t *testing.T, err error) {
 	t.Helper()

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/apiserver"
 )
 
 const (
@@ -65,7 +67,7 @@ func (c cost) excess(most cost) (problems []string) {
 func TestABadDayCostsNoMoreThanWithALease(t *testing.T) {
 	hasNoLimit := func(r row) bool { return r.limit == nil }
 	results := selectRows(t, slices.DeleteFunc(slices.Clone(rows), hasNoLimit))
-	run := run{cluster: startAPIServer(t).Config, pace: shortPace, wants: func(r row, s setup) bool {
+	run := run{cluster: apiserver.StartFor(t).Config, pace: shortPace, wants: func(r row, s setup) bool {
 		return s.hasLease || r.limit.bindsRedisAlone
 	}}
 	run.measure(t, results)

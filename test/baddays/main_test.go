@@ -9,9 +9,6 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/go-logr/logr"
-	ctrl "sigs.k8s.io/controller-runtime"
-
 	"github.com/ndyakov/go-redlock/internal/testkit/apiserver"
 )
 
@@ -34,7 +31,7 @@ func TestMain(m *testing.M) {
 
 func TestBadDays(t *testing.T) {
 	results := selectRows(t, rows)
-	server := startAPIServer(t)
+	server := apiserver.StartFor(t)
 	loadBefore := loadAverage()
 	run{cluster: server.Config, pace: defaultPace, wants: row.hasCell}.measure(t, results)
 
@@ -43,15 +40,6 @@ func TestBadDays(t *testing.T) {
 	if *pageFile != "" && *longestOutage == 0 && isComplete(results) && !t.Failed() {
 		must(t, rewrite(*pageFile, text))
 	}
-}
-
-func startAPIServer(t *testing.T) *apiserver.Server {
-	ctrl.SetLogger(logr.Discard())
-	t.Setenv("KUBEBUILDER_ASSETS", os.Getenv("KUBEBUILDER_ASSETS")) // Start changes it, and the next test needs it back
-	server, err := apiserver.Start(t.TempDir())
-	must(t, err)
-	t.Cleanup(func() { _ = server.Stop() })
-	return server
 }
 
 func selectRows(t *testing.T, from []row) (results []*result) {

@@ -3,11 +3,9 @@
 package baddays
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -143,18 +141,16 @@ func (r *replica) signal(signal syscall.Signal) {
 
 // runOnce runs one process to its end, and returns the signal that it was sent, or 0.
 func (r *replica) runOnce(ctx context.Context) (signal syscall.Signal, _ error) {
-	reports, output := io.Pipe()
 	cmd := exec.Command(os.Args[0], r.args()...)
 	cmd.Env = []string{operatorVariable + "=1", "KUBECONFIG=" + r.kubeconfig}
-	cmd.Stdout, cmd.Stderr = output, r.log
+	cmd.Stdout, cmd.Stderr = process.Lines(r.read), r.log
 	p, err := process.Start(cmd)
 	if err != nil {
 		return 0, err
 	}
-	var helpers sync.WaitGroup
-	helpers.Go(func() { r.read(reports) })
+	var throttling sync.WaitGroup
 	if r.cell.row.hasCPULimit {
-		helpers.Go(func() { throttle(p) })
+		throttling.Go(func() { _ = p.Throttle(ctx, cpuQuota, cpuPeriod) }) // until the process exits
 	}
 
 	select {
@@ -173,42 +169,28 @@ func (r *replica) runOnce(ctx context.Context) (signal syscall.Signal, _ error) 
 	case <-ctx.Done():
 		p.Kill()
 	}
-	_ = output.Close()
-	helpers.Wait()
+	throttling.Wait()
 	r.note(gone)
 	return signal, err
 }
 
 // read notes what the operator reports, with the operator's own times.
-func (r *replica) read(reports io.Reader) {
-	for lines := bufio.NewScanner(reports); lines.Scan(); {
-		var at int64
-		c := change{replica: r.index}
-		if _, err := fmt.Sscanf(lines.Text(), reportFormat, &at, &c.kind, &c.epoch); err != nil {
-			r.cell.t.Errorf("replica %d reports %q: %v", r.index, lines.Text(), err)
-			continue
-		}
-		if c.kind == began && r.setup.hasRedis && c.epoch == 0 {
-			r.cell.t.Errorf("replica %d leads without an epoch", r.index)
-		}
-		c.at = time.Unix(0, at)
-		r.cell.history.add(c)
+func (r *replica) read(report string) {
+	var at int64
+	c := change{replica: r.index}
+	if _, err := fmt.Sscanf(report, reportFormat, &at, &c.kind, &c.epoch); err != nil {
+		r.cell.t.Errorf("replica %d reports %q: %v", r.index, report, err)
+		return
 	}
+	if c.kind == began && r.setup.hasRedis && c.epoch == 0 {
+		r.cell.t.Errorf("replica %d leads without an epoch", r.index)
+	}
+	c.at = time.Unix(0, at)
+	r.cell.history.add(c)
 }
 
 func (r *replica) note(kind changeKind) {
 	r.cell.history.add(change{at: time.Now(), replica: r.index, kind: kind})
-}
-
-// throttle freezes and continues p until it exits, as the kernel does to a container that uses up its quota.
-func throttle(p *process.Process) {
-	for p.Stop() == nil {
-		time.Sleep(cpuPeriod - cpuQuota)
-		if p.Continue() != nil {
-			return
-		}
-		time.Sleep(cpuQuota)
-	}
 }
 
 // sleep returns false if ctx ends first.

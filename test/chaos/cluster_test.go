@@ -19,6 +19,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 const (
@@ -80,8 +81,8 @@ type contender struct {
 	proxies []*redistest.Proxy // by server
 	life    int
 	*process.Process
-	said *reader       // of this life
-	log  *bytes.Buffer // likewise
+	begun chan struct{} // closed when this life begins
+	log   *bytes.Buffer // of this life
 }
 
 // newCluster starts servers and candidates.
@@ -183,10 +184,9 @@ func (c *cluster) launch(cand *contender, o order) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	cand.said, cand.log = c.history.reader(cand.number, o.Name), new(bytes.Buffer)
-	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), orderVariable+"="+string(line))
-	cmd.Stdout, cmd.Stderr = cand.said, cand.log
+	cand.begun, cand.log = make(chan struct{}), new(bytes.Buffer)
+	cmd := process.Self(orderVariable + "=" + string(line))
+	cmd.Stdout, cmd.Stderr = c.history.reader(cand.number, o.Name, cand.begun), cand.log
 	if cand.Process, err = process.Start(cmd); err != nil {
 		c.t.Fatal(err)
 	}
@@ -205,7 +205,7 @@ func (c *cluster) end(cand *contender) {
 func (c *cluster) awaitBegin(cand *contender) {
 	c.t.Helper()
 	select {
-	case <-cand.said.begun:
+	case <-cand.begun:
 	case <-cand.Exited():
 	case <-time.After(patience):
 		c.t.Errorf("candidate %s does not begin within %v", cand, patience)
@@ -225,16 +225,14 @@ func (c *cluster) terminate(cand *contender) {
 func (c *cluster) finish(cand *contender) bool {
 	c.t.Helper()
 	c.terminate(cand)
-	select {
-	case <-cand.Exited():
-		if err := cand.Err(); err != nil {
-			c.t.Errorf("candidate %s: %v; it wrote:\n%s", cand, err, cand.log)
-		}
-		return true
-	case <-time.After(patience):
+	if !cand.ExitsWithin(patience) {
 		c.t.Errorf("candidate %s does not end within %v", cand, patience)
 		return false
 	}
+	if err := cand.Err(); err != nil {
+		c.t.Errorf("candidate %s: %v; it wrote:\n%s", cand, err, cand.log)
+	}
+	return true
 }
 
 // leader is who led last.
@@ -252,11 +250,9 @@ func (c *cluster) try(cand *contender, do func() error) {
 func (c *cluster) awaitLeader() {
 	c.t.Helper()
 	healed := now()
-	for deadline := time.Now().Add(patience); !c.history.led(healed); time.Sleep(look) {
-		if time.Now().After(deadline) {
-			c.t.Errorf("nobody has led for %v since nothing is wrong any more", patience)
-			return
-		}
+	if !wait.Until(patience, func() bool { return c.history.led(healed) }) {
+		c.t.Errorf("nobody has led for %v since nothing is wrong any more", patience)
+		return
 	}
 	c.history.note("somebody leads, %.3fs after nothing is wrong any more", float64(now()-healed)/1e9)
 }
@@ -274,16 +270,9 @@ func (c *cluster) awaitEnd() {
 		if i < len(c.candidates)-1 {
 			c.awaitLeader()
 		}
-		if i == len(c.candidates)-2 {
-			c.awaitLooks()
+		if i == len(c.candidates)-2 { // a busy machine gives candidates little time to look
+			wait.Until(patience, func() bool { return c.looks() >= enoughLooks })
 		}
-	}
-}
-
-// awaitLooks waits until there is enough to judge: a busy machine gives candidates little time to look.
-func (c *cluster) awaitLooks() {
-	for deadline := time.Now().Add(patience); c.looks() < enoughLooks && time.Now().Before(deadline); {
-		time.Sleep(look)
 	}
 }
 

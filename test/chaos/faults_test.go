@@ -3,11 +3,12 @@
 package chaos
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"time"
 
-	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -26,42 +27,18 @@ func (c *cluster) candidateFaults(cand *contender) []func() fault {
 
 // throttle has a candidate run half of the time only, as one does that uses up its share of the CPU.
 func (c *cluster) throttle(cand *contender) fault {
-	const turn = 50 * time.Millisecond // ten times a second
-	stop, stopped := make(chan struct{}), make(chan struct{})
+	const quota, period = 50 * time.Millisecond, 100 * time.Millisecond
+	ctx, stop := context.WithCancel(c.t.Context())
+	var throttling sync.WaitGroup
 	strike := func() {
 		p, name := cand.Process, cand.String()
-		go func() {
-			defer close(stopped)
-			for {
-				for _, do := range []func() error{p.Stop, p.Continue} {
-					if err := do(); err != nil && !hasExited(p) {
-						c.history.add(told{event{What: wrong, Fault: "cannot be throttled: " + err.Error()}, name, cand.number})
-					}
-					select {
-					case <-time.After(turn):
-					case <-p.Exited():
-						return
-					}
-				}
-				select {
-				case <-stop: // it runs
-					return
-				default:
-				}
+		throttling.Go(func() {
+			if err := p.Throttle(ctx, quota, period); err != nil && !p.ExitsWithin(patience) { // another fault may kill it
+				c.history.add(told{event{What: wrong, Fault: "cannot be throttled: " + err.Error()}, name, cand.number})
 			}
-		}()
+		})
 	}
-	return fault{fmt.Sprintf("candidate %d is throttled", cand.number), strike, func() { close(stop); <-stopped }}
-}
-
-// hasExited reports whether a process that could not be sent a signal is gone, or will be known to be in a moment.
-func hasExited(p *process.Process) bool {
-	select {
-	case <-p.Exited():
-		return true
-	case <-time.After(patience):
-		return false
-	}
+	return fault{fmt.Sprintf("candidate %d is throttled", cand.number), strike, func() { stop(); throttling.Wait() }}
 }
 
 // serverFaults are those of a server: a single one keeps its data, others lose it when they are killed.

@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -41,14 +43,9 @@ func TestRestartGuardDoesNotTrustAClockThatIsSetForward(t *testing.T) {
 func (s *server) setForward(t *testing.T, off time.Duration) {
 	t.Helper()
 	s.set(t, off)
-	for deadline := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
+	wait.For(t, patience, fmt.Sprint("the server reports an uptime of an hour, with a clock that is off by ", off), func() bool {
 		seconds := s.Client().InfoMap(t.Context(), "server").Item("Server", "uptime_in_seconds")
 		up, err := time.ParseDuration(seconds + "s")
-		if err == nil && up >= time.Hour {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("with a clock that is off by %v the server reports an uptime of %q s", off, seconds)
-		}
-	}
+		return err == nil && up >= time.Hour
+	})
 }

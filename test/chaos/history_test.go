@@ -3,10 +3,10 @@
 package chaos
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/process"
 )
 
 const checkTimeout = 2 * time.Minute // of one history; it takes a second or so
@@ -185,34 +187,18 @@ var register = porcupine.Model{
 	},
 }
 
-// reader has what one candidate writes added to the history, line by line. What a killed process has not written to the
-// end is lost.
-type reader struct {
-	by      string
-	number  int
-	history *history
-	begun   chan struct{} // closed when it begins
-	buf     bytes.Buffer
-}
-
-func (h *history) reader(number int, by string) *reader {
-	return &reader{by: by, number: number, history: h, begun: make(chan struct{})}
-}
-
-func (r *reader) Write(p []byte) (int, error) {
-	r.buf.Write(p)
-	for bytes.IndexByte(r.buf.Bytes(), '\n') >= 0 {
-		line, _ := r.buf.ReadBytes('\n')
+// reader adds what one candidate writes to the history, and closes begun when it begins.
+func (h *history) reader(number int, by string, begun chan<- struct{}) io.Writer {
+	return process.Lines(func(line string) {
 		var e event
-		if err := json.Unmarshal(line, &e); err != nil {
+		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			e = event{What: wrong, Fault: fmt.Sprintf("wrote %q", line)}
 		}
 		if e.What == begins {
-			close(r.begun)
+			close(begun)
 		}
-		r.history.add(told{e, r.by, r.number})
-	}
-	return len(p), nil
+		h.add(told{e, by, number})
+	})
 }
 
 // TestHistory gives the check histories that it must accept, and others that it must not.

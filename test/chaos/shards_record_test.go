@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/terms"
 )
 
 // shardRecord has who worked on which shard. It is a list of the terms of each shard, in the order in which they began.
@@ -42,16 +44,13 @@ func (r *shardRecord) add(e told) *shardTerm {
 
 // check looks for what must not be: two members that work on a shard at a time, and epochs that do not grow.
 func (r shardRecord) check() error {
-	for shard, terms := range r {
-		for i := 1; i < len(terms); i++ {
-			a, b := terms[i-1], terms[i]
-			if b.from < a.to {
-				both := time.Duration(min(a.to, b.to) - b.from)
-				return fmt.Errorf("%s and %s worked on shard %d at the same time, for %v", a.by, b.by, shard, both)
-			}
-			if b.epoch <= a.epoch {
-				return fmt.Errorf("%s worked on shard %d under epoch %d, after %s under %d", b.by, shard, b.epoch, a.by, a.epoch)
-			}
+	for shard, ofShard := range r {
+		var all []terms.Term
+		for _, t := range ofShard {
+			all = append(all, terms.Term{Who: t.by, Epoch: t.epoch, From: time.Unix(0, t.from), To: time.Unix(0, t.to)})
+		}
+		if err := terms.Check(all); err != nil {
+			return fmt.Errorf("shard %d: %w", shard, err)
 		}
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -92,7 +93,7 @@ func onOneAndThree(t *testing.T, f func(t *testing.T, d *deployment)) {
 func (d *deployment) wantFree(t *testing.T, key string, within time.Duration) {
 	t.Helper()
 	for i, s := range d.servers {
-		eventually(t, within, fmt.Sprintf("%q is gone from server %d", key, i), func() bool {
+		wait.For(t, within, fmt.Sprintf("%q is gone from server %d", key, i), func() bool {
 			return s.Client().Exists(context.Background(), key).Val() == 0
 		})
 	}
@@ -123,18 +124,18 @@ func wantLife(t *testing.T, holder, waiter *redlock.Manager, key, counter string
 	if err := first.Lock(ctx); err != nil {
 		t.Fatalf("Lock: %v", err)
 	}
-	eventually(t, soon, "TryLock says that somebody has it", func() bool {
+	wait.For(t, soon, "TryLock says that somebody has it", func() bool {
 		var q *redlock.QuorumError
 		return errors.As(newLock(waiter).TryLock(ctx), &q) && q.Contended()
 	})
 	waited := make(chan error, 1)
 	go func() { waited <- second.Lock(ctx) }()
 
-	eventually(t, soon, "Holder finds it", func() bool {
+	wait.For(t, soon, "Holder finds it", func() bool {
 		h, held, err := waiter.Holder(ctx, key)
 		return err == nil && held && h.Metadata == t.Name() && h.FencingToken == first.FencingToken()
 	})
-	eventually(t, soon, "LastToken is the lease's", func() bool {
+	wait.For(t, soon, "LastToken is the lease's", func() bool {
 		last, err := waiter.LastToken(ctx, counter)
 		return err == nil && last == first.FencingToken()
 	})
@@ -160,7 +161,7 @@ func wantRenewed(t *testing.T, m *redlock.Manager, leases ...*redlock.Lock) {
 	const several = 5 * renewEvery
 	time.Sleep(several)
 	for _, l := range leases {
-		eventually(t, soon, l.Key()+" has been renewed", func() bool {
+		wait.For(t, soon, l.Key()+" has been renewed", func() bool {
 			left, err := m.TTL(t.Context(), l.Key())
 			return err == nil && left > expiry-several && left <= expiry
 		})
@@ -176,15 +177,6 @@ func wantReleased(t *testing.T, err error) {
 	var q *redlock.QuorumError
 	if err != nil && (!errors.As(err, &q) || errors.Is(err, redlock.ErrLockLost)) {
 		t.Errorf("Unlock: %v", err)
-	}
-}
-
-func eventually(t *testing.T, within time.Duration, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(within); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("after %v it is not so that %s", within, what)
-		}
 	}
 }
 

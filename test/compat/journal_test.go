@@ -43,10 +43,7 @@ func (j *journal) client() *redis.Client {
 func (j *journal) start(cmd *exec.Cmd) *process.Process {
 	j.t.Helper()
 	cmd.Stdout, cmd.Stderr = j.file, j.t.Output()
-	p, err := process.Start(cmd)
-	check(j.t, err)
-	j.t.Cleanup(p.Kill)
-	return p
+	return process.StartFor(j.t, cmd)
 }
 
 // join starts the program in testdata for a package. leave stops it, and waits for its end.
@@ -65,14 +62,7 @@ func (j *journal) startUntilLeft(cmd *exec.Cmd, identity string) (_ *process.Pro
 	return p, func() {
 		j.t.Helper()
 		_ = stdin.Close()
-		await(j.t, identity+" has stopped", func() bool {
-			select {
-			case <-p.Exited():
-				return true
-			default:
-				return false
-			}
-		})
+		await(j.t, identity+" has stopped", p.HasExited)
 		check(j.t, p.Err())
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // The names of docs/connect.md#a-redis-user, which the programs in testdata use too.
@@ -57,14 +59,5 @@ func check(t *testing.T, err error) {
 
 func await(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	awaitWithin(t, patience, what, ok)
-}
-
-func awaitWithin(t *testing.T, limit time.Duration, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(limit); !ok(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("after %v it is not true that %s", limit, what)
-		}
-	}
+	wait.For(t, patience, what, ok)
 }

@@ -3,12 +3,8 @@
 package compat
 
 import (
-	"bytes"
 	"fmt"
-	"net/url"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +12,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/apiserver"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 const (
@@ -52,19 +49,11 @@ func newDeployment(t *testing.T, server *apiserver.Server) *deployment {
 }
 
 func (d *deployment) startPod(i image) *pod {
-	t := d.t
-	api, err := url.Parse(d.server.Config.Host)
-	check(t, err)
 	d.pods++
-	p := &pod{
-		identity: fmt.Sprint(i.name, "-", d.pods),
-		toAPI:    redistest.NewProxy(t, api.Host),
-		toRedis:  redistest.NewProxy(t, d.redis.Addr()),
-	}
-	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
-	check(t, os.WriteFile(kubeconfig, bytes.ReplaceAll(d.server.KubeConfig, []byte(api.Host), []byte(p.toAPI.Addr())), 0o600))
+	toAPI, kubeconfig := d.server.Proxy(d.t, d.server.Path)
+	p := &pod{identity: fmt.Sprint(i.name, "-", d.pods), toAPI: toAPI, toRedis: redistest.NewProxy(d.t, d.redis.Addr())}
 
-	election := strings.NewReplacer("/", "-", "_", "-").Replace(strings.ToLower(t.Name()))
+	election := strings.NewReplacer("/", "-", "_", "-").Replace(strings.ToLower(d.t.Name()))
 	args := []string{"--identity=" + p.identity, "--election=" + election, "--lease-duration=" + operatorLease.String()}
 	if i.hasRedis {
 		args = append(args, "--leader-elect-redis="+p.toRedis.Addr(), "--leader-elect-redis-or-lease")
@@ -94,7 +83,7 @@ func (d *deployment) kill(leader *pod) {
 
 func (d *deployment) awaitLeader(p *pod, within time.Duration) {
 	d.t.Helper()
-	awaitWithin(d.t, within, p.identity+" leads", func() bool {
+	wait.For(d.t, within, p.identity+" leads", func() bool {
 		leading, _ := d.replay()
 		return leading[p.identity] == 1
 	})

@@ -5,19 +5,13 @@ package compat
 import (
 	"testing"
 
-	"github.com/go-logr/logr"
-	"sigs.k8s.io/controller-runtime/pkg/log"
-
 	"github.com/ndyakov/go-redlock/internal/testkit/apiserver"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
 // Every look at the journal also fails if two terms overlap, or if an epoch does not grow.
 func TestOperatorsWithOrLeaseShareAnElection(t *testing.T) {
-	log.SetLogger(logr.Discard())
-	server, err := apiserver.Start(t.TempDir()) // before the parallel tests, which its start would starve
-	check(t, err)
-	t.Cleanup(func() { _ = server.Stop() })
+	server := apiserver.StartFor(t) // before the parallel tests, which its start would starve
 
 	// try lets a story begin with first, and go on with second.
 	try := func(t *testing.T, name string, story func(d *deployment, first, second image), first, second image) {

@@ -4,6 +4,7 @@ package envtest
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -14,33 +15,26 @@ import (
 	"testing"
 	"time"
 
-	child "github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
 // operator is a replica of testdata/operator.
 type operator struct {
-	*child.Process
-	t   *testing.T
-	log string
+	*child
+	t *testing.T
 }
 
 // find returns the first group of pattern in the log, or "".
 func (o operator) find(pattern string) string {
-	text, _ := os.ReadFile(o.log)
-	if m := regexp.MustCompile(pattern).FindSubmatch(text); m != nil {
-		return string(m[1])
+	if m := regexp.MustCompile(pattern).FindStringSubmatch(o.Log()); m != nil {
+		return m[1]
 	}
 	return ""
 }
 
 func (o operator) await(pattern string) string {
 	o.t.Helper()
-	for begin := time.Now(); o.find(pattern) == ""; time.Sleep(20 * time.Millisecond) {
-		if time.Since(begin) > time.Minute {
-			o.t.Fatalf("the log has no %s:\n%s", pattern, o.find(`(?s)(.*)`))
-		}
-	}
+	eventually(o.t, "the log has "+pattern, func() bool { return o.find(pattern) != "" })
 	return o.find(pattern)
 }
 
@@ -79,17 +73,8 @@ func TestOperatorAdoptsTheLibrary(t *testing.T) {
 	api, namespace := newNamespace(t)
 	checkRefused(t, api.Create(t.Context(), fencedObject(namespace, "cm", "")), "")
 	start := func(flags ...string) operator {
-		log, err := os.CreateTemp(dir, "log")
-		checkRefused(t, err, "")
-		defer log.Close()
 		cmd := exec.Command(filepath.Join(dir, "adopted"), append(flags, "--leader-elect", "--namespace", namespace, "--kubeconfig", apiServer.Path)...)
-		cmd.Stderr = log
-		p, err := child.Start(cmd)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(p.Kill)
-		return operator{p, t, log.Name()}
+		return operator{startChild(t, fmt.Sprint("the operator with ", flags), cmd), t}
 	}
 	server, secret := redistest.Start(t), filepath.Join(dir, "password")
 	rotate := func(password string) {

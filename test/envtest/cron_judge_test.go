@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/cronjob"
+	"github.com/ndyakov/go-redlock/internal/testkit/terms"
 )
 
 // judge compares the runs of a Task that has stopped ticking with its schedules, its status, and the history in Redis.
@@ -30,13 +31,12 @@ func (k *task) judge() {
 
 // checkOrder checks that runs do not overlap and that fences grow, also from a former Task with this name.
 func (k *task) checkOrder() {
-	runs := k.c.runsOf(k.job)
-	for i, r := range runs[1:] {
-		before := runs[i]
-		end := cmp.Or(before.end, before.cutShort, before.by.killed)
-		if end.IsZero() || r.begin.Before(end) || r.fence <= before.fence {
-			k.c.t.Errorf("%s: %v follows %v", k.job, r, before)
-		}
+	var all []terms.Term
+	for _, r := range k.c.runsOf(k.job) {
+		all = append(all, terms.Term{Who: r.String(), Epoch: r.fence, From: r.begin, To: cmp.Or(r.end, r.cutShort, r.by.killed)})
+	}
+	if err := terms.Check(all); err != nil {
+		k.c.t.Errorf("%s: %v", k.job, err)
 	}
 }
 

@@ -16,13 +16,12 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/cronjob"
-	child "github.com/ndyakov/go-redlock/internal/testkit/process"
+	"github.com/ndyakov/go-redlock/internal/testkit/command"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -45,11 +44,11 @@ type cronCluster struct {
 
 func newCronCluster(t *testing.T) *cronCluster {
 	t.Helper()
-	c := &cronCluster{t: t, binary: filepath.Join(t.TempDir(), "cron")}
+	c := &cronCluster{t: t}
 	c.redis = redistest.Start(t, redistest.WithArgs("--requirepass", cronPassword))
-	if out, err := exec.Command(goCommand(), "-C", cronExample, "build", "-race", "-o", c.binary).CombinedOutput(); err != nil {
-		t.Fatalf("building the controller: %v\n%s", err, out)
-	}
+	binary, err := command.BuildProgram(t.TempDir(), "examples/cron", "-race")
+	c.must(err)
+	c.binary = binary
 	c.api, c.namespace = newNamespace(t)
 	for _, obj := range slices.Concat(c.read("deploy/crd.yaml"), c.read("deploy/rbac.yaml")) {
 		c.must(client.IgnoreAlreadyExists(c.api.Create(t.Context(), obj)))
@@ -87,22 +86,16 @@ func (c *cronCluster) read(file string) manifests {
 
 // cronReplica is a process of the example.
 type cronReplica struct {
-	*child.Process
-	c            *cronCluster
-	log, metrics string    // a file, and an address
-	killed       time.Time // zero unless it got SIGKILL
+	*child
+	c       *cronCluster
+	metrics string    // an address
+	killed  time.Time // zero unless it got SIGKILL
 }
 
 // startBehindProxy starts a replica that reaches the API server through a proxy.
 func (c *cronCluster) startBehindProxy() (*cronReplica, *redistest.Proxy) {
 	c.t.Helper()
-	config, err := clientcmd.LoadFromFile(c.kubeconfig)
-	c.must(err)
-	proxy, path := proxied(c.t)
-	for _, cluster := range config.Clusters {
-		cluster.Server = "https://" + proxy.Addr()
-	}
-	c.must(clientcmd.WriteToFile(*config, path))
+	proxy, path := apiServer.Proxy(c.t, c.kubeconfig)
 	return c.startWith(path), proxy
 }
 
@@ -111,10 +104,7 @@ func (c *cronCluster) start() *cronReplica { return c.startWith(c.kubeconfig) }
 
 func (c *cronCluster) startWith(kubeconfig string) *cronReplica {
 	c.t.Helper()
-	r := &cronReplica{c: c, log: filepath.Join(c.t.TempDir(), "log"), metrics: reservePort(c.t)}
-	log, err := os.Create(r.log)
-	c.must(err)
-	defer log.Close()
+	r := &cronReplica{c: c, metrics: reservePort(c.t)}
 	probes := reservePort(c.t)
 	args := c.argsWith(map[string]string{
 		"--redis":                     c.redis.Addr(),
@@ -123,24 +113,14 @@ func (c *cronCluster) startWith(kubeconfig string) *cronReplica {
 	})
 	cmd := exec.Command(c.binary, append(args, shortLease, "--kubeconfig", kubeconfig)...)
 	cmd.Env = append(os.Environ(), c.pod.Containers[0].Env[0].Name+"="+cronPassword)
-	cmd.Stderr = log
-	r.Process, err = child.Start(cmd)
-	c.must(err)
+	r.child = startChild(c.t, "a replica", cmd)
 	c.replicas = append(c.replicas, r)
-	c.t.Cleanup(func() {
-		if r.Kill(); races(r.output()) > 0 {
-			c.t.Errorf("replica %d has a data race", r.Pid())
-		}
-		if c.t.Failed() {
-			c.t.Logf("replica %d wrote:\n%s", r.Pid(), r.output())
-		}
-	})
 	eventually(c.t, "a replica is alive, and reconciles", func() bool {
-		if r.hasExited() {
+		if r.HasExited() {
 			c.t.Fatalf("replica %d has ended: %v", r.Pid(), r.Err())
 		}
 		isAlive := fetch(probes, c.pod.Containers[0].LivenessProbe.HTTPGet.Path) != "" && fetch(probes, "/healthz/jobs") != ""
-		return isAlive && strings.Contains(r.output(), "Starting workers")
+		return isAlive && strings.Contains(r.Log(), "Starting workers")
 	})
 	return r
 }
@@ -160,28 +140,12 @@ func (r *cronReplica) kill() {
 func (r *cronReplica) terminate() {
 	r.c.t.Helper()
 	r.c.must(r.Signal(syscall.SIGTERM))
-	eventually(r.c.t, "a replica exits", r.hasExited)
+	eventually(r.c.t, "a replica exits", r.HasExited)
 	r.c.must(r.Err())
 }
 
-func (r *cronReplica) hasExited() bool {
-	select {
-	case <-r.Exited():
-		return true
-	default:
-		return false
-	}
-}
-
 func (c *cronCluster) alive() []*cronReplica {
-	return slices.DeleteFunc(slices.Clone(c.replicas), (*cronReplica).hasExited)
-}
-
-func (r *cronReplica) output() string {
-	r.c.t.Helper()
-	text, err := os.ReadFile(r.log)
-	r.c.must(err)
-	return string(text)
+	return slices.DeleteFunc(slices.Clone(c.replicas), (*cronReplica).HasExited)
 }
 
 // cronLine is a line of a replica's log.
@@ -192,7 +156,7 @@ type cronLine struct {
 }
 
 func (r *cronReplica) lines() (all []cronLine) {
-	for text := range strings.Lines(r.output()) {
+	for text := range strings.Lines(r.Log()) {
 		var line cronLine
 		if json.Unmarshal([]byte(text), &line) == nil { // the last one may be incomplete
 			all = append(all, line)

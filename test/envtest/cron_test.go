@@ -167,7 +167,7 @@ func deleteDuringARunAndCreateAgain(k *task) *task {
 	if runs := k.runs(); runs[len(runs)-1].fence != run.fence {
 		c.t.Errorf("%s goes on after its deletion: %v", k.job, runs)
 	}
-	if !strings.Contains(lagging.output(), "another replica has forgotten the job") {
+	if !strings.Contains(lagging.Log(), "another replica has forgotten the job") {
 		c.t.Errorf("replica %d has not learnt of the deletion from Redis", lagging.Pid())
 	}
 	k.awaitForgotten()
@@ -225,7 +225,7 @@ func rollOut(k *task) {
 		k.c.t.Errorf("SIGTERM has interrupted %v", run)
 	}
 	k.c.start()
-	for _, r := range slices.DeleteFunc(old, (*cronReplica).hasExited) {
+	for _, r := range slices.DeleteFunc(old, (*cronReplica).HasExited) {
 		k.c.start()
 		r.terminate()
 	}

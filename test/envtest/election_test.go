@@ -174,7 +174,7 @@ func TestLossOfTheAPIServer(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 2*short.Lease)
 			defer cancel()
 			select {
-			case <-p.exited:
+			case <-p.Exited():
 			case <-ctx.Done():
 			}
 			proxy.Accept()

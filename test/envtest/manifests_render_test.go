@@ -4,16 +4,15 @@ package envtest
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"io"
-	"os"
-	"os/exec"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/yaml"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/command"
 )
 
 // overlays are the manifests that can be deployed, with their numbers of Redis servers.
@@ -25,7 +24,7 @@ type manifests []*unstructured.Unstructured
 // render renders a folder like kubectl apply -k, with the same tool.
 func render(t *testing.T, folder string) manifests {
 	t.Helper()
-	cmd := exec.Command(goCommand(), "tool", "-modfile=../../hack/tools/go.mod", "kustomize", "build", folder)
+	cmd := command.Go("tool", "-modfile=../../hack/tools/go.mod", "kustomize", "build", folder)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
@@ -49,9 +48,6 @@ func decode(t *testing.T, data []byte) (all manifests) {
 		all = append(all, obj)
 	}
 }
-
-// goCommand is the go command that runs the tests.
-func goCommand() string { return cmp.Or(os.Getenv("GO"), "go") }
 
 // ofKind returns the objects of a kind as the type T.
 func ofKind[T any](t *testing.T, all manifests, kind string) (found []T) {

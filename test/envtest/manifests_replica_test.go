@@ -3,9 +3,7 @@
 package envtest
 
 import (
-	"bufio"
 	"encoding/json"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -24,7 +22,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	"github.com/ndyakov/go-redlock/fenced"
+	testprocess "github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // deployment is an overlay without a kubelet. Its Redis servers and replicas are processes, with the arguments, the Redis user
@@ -162,97 +162,48 @@ func (d *deployment) account(all manifests) string {
 
 // replica is one replica of the Deployment.
 type replica struct {
-	d      *deployment
-	name   string
-	cmd    *exec.Cmd
-	in     io.Closer
-	stderr *os.File
-	exited chan struct{}
+	*child
+	d    *deployment
+	name string
 }
 
 func (d *deployment) start() *replica {
 	d.t.Helper()
 	d.made++
-	r := &replica{d: d, name: "replica-" + strconv.Itoa(d.made), exited: make(chan struct{})}
+	r := &replica{d: d, name: "replica-" + strconv.Itoa(d.made)}
 	expand := strings.NewReplacer("$(POD_NAME)", r.name, "$(POD_NAMESPACE)", d.namespace, "=:8081", "=127.0.0.1:0", "=:8080", "=127.0.0.1:0")
-	r.cmd = exec.Command(d.binary)
+	cmd := exec.Command(d.binary)
 	for _, arg := range d.args {
-		r.cmd.Args = append(r.cmd.Args, expand.Replace(arg))
+		cmd.Args = append(cmd.Args, expand.Replace(arg))
 	}
-	r.cmd.Env = append(os.Environ(), "REDIS_USERNAME="+d.user, "REDIS_PASSWORD="+d.password,
+	cmd.Env = append(os.Environ(), "REDIS_USERNAME="+d.user, "REDIS_PASSWORD="+d.password,
 		"EXAMPLE_CONTROLLER_DEMO=1") // has it end when this process does
-	var err error
-	if r.stderr, err = os.Create(filepath.Join(d.t.TempDir(), r.name)); err != nil {
-		d.t.Fatal(err)
-	}
-	r.cmd.Stderr = r.stderr
-	if r.in, err = r.cmd.StdinPipe(); err != nil {
-		d.t.Fatal(err)
-	}
-	out, err := r.cmd.StdoutPipe()
-	if err != nil {
-		d.t.Fatal(err)
-	}
-	if err := r.cmd.Start(); err != nil {
-		d.t.Fatal(err)
-	}
-	go r.read(out)
-	d.t.Cleanup(r.end)
+	cmd.Stdout = testprocess.Lines(r.note)
+	r.child = startChild(d.t, r.name, cmd)
 	return r
 }
 
-func (r *replica) read(out io.Reader) {
-	defer close(r.exited)
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		e := replicaEvent{by: r}
-		if json.Unmarshal(lines.Bytes(), &e) == nil && e.Event == "leading" {
-			r.d.mu.Lock()
-			r.d.terms = append(r.d.terms, e)
-			r.d.mu.Unlock()
-		}
+func (r *replica) note(line string) {
+	e := replicaEvent{by: r}
+	if json.Unmarshal([]byte(line), &e) == nil && e.Event == "leading" {
+		r.d.mu.Lock()
+		defer r.d.mu.Unlock()
+		r.d.terms = append(r.d.terms, e)
 	}
-	_ = r.cmd.Wait()
-}
-
-func (r *replica) end() {
-	_ = r.cmd.Process.Kill()
-	<-r.exited
-	_ = r.in.Close()
-	_ = r.stderr.Close()
-	if races(r.log()) > 0 {
-		r.d.t.Errorf("%s has data races", r.name)
-	}
-	if r.d.t.Failed() {
-		r.d.t.Logf("%s wrote:\n%s", r.name, r.log())
-	}
-}
-
-// log returns what the replica has written to standard error.
-func (r *replica) log() string {
-	r.d.t.Helper()
-	text, err := os.ReadFile(r.stderr.Name())
-	if err != nil {
-		r.d.t.Error(err)
-	}
-	return string(text)
 }
 
 func (r *replica) signal(sig syscall.Signal) {
 	r.d.t.Helper()
-	if err := r.cmd.Process.Signal(sig); err != nil {
+	if err := r.Signal(sig); err != nil {
 		r.d.t.Fatal(err)
 	}
 }
 
-// exitCode waits for the end.
-func (r *replica) exitCode(within time.Duration) int {
+// exit waits for the end, and returns nil if the exit code is 0.
+func (r *replica) exit(within time.Duration) error {
 	r.d.t.Helper()
-	select {
-	case <-r.exited:
-	case <-time.After(within):
-		r.d.t.Fatalf("%s still runs after %v", r.name, within)
-	}
-	return r.cmd.ProcessState.ExitCode()
+	wait.For(r.d.t, within, r.name+" exits", r.HasExited)
+	return r.Err()
 }
 
 var probesAddr = regexp.MustCompile(`name="health probe" addr=(\S+)`)
@@ -260,7 +211,7 @@ var probesAddr = regexp.MustCompile(`name="health probe" addr=(\S+)`)
 // ready calls a probe, at the address that the replica has logged.
 func (r *replica) ready(path string) bool {
 	r.d.t.Helper()
-	probes := probesAddr.FindStringSubmatch(r.log())
+	probes := probesAddr.FindStringSubmatch(r.Log())
 	if probes == nil {
 		return false
 	}

@@ -3,8 +3,6 @@
 package envtest
 
 import (
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -12,13 +10,18 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/command"
 )
 
 // A deployment works with the permissions of the manifests: it elects a leader, reconciles, and hands over after SIGTERM, and
 // late writes of a former leader are refused.
 func TestManifestsRun(t *testing.T) {
 	t.Parallel()
-	binary := buildController(t)
+	binary, err := command.BuildProgram(t.TempDir(), "examples/controller", "-race")
+	if err != nil {
+		t.Fatal(err)
+	}
 	inOverlays(t, func(t *testing.T, all manifests, _ int) {
 		d := deploy(t, all, binary)
 		for range 3 {
@@ -35,8 +38,8 @@ func TestManifestsRun(t *testing.T) {
 		}
 
 		first.by.signal(syscall.SIGTERM)
-		if code := first.by.exitCode(20 * time.Second); code != 0 {
-			t.Errorf("the first leader ended with %d", code)
+		if err := first.by.exit(20 * time.Second); err != nil {
+			t.Errorf("the first leader ended with %v", err)
 		}
 		second := d.term(2)
 		d.awaitStamp(cm, second.Epoch)
@@ -47,7 +50,7 @@ func TestManifestsRun(t *testing.T) {
 		d.awaitStamp(cm, third.Epoch)
 		time.Sleep(3 * time.Second) // the pause has lasted for two LeaseDurations
 		second.by.signal(syscall.SIGCONT)
-		if code := second.by.exitCode(20 * time.Second); code == 0 {
+		if second.by.exit(20*time.Second) == nil {
 			t.Error("the second leader, which was paused, ended as if nothing had happened")
 		}
 		if !(first.Epoch < second.Epoch && second.Epoch < third.Epoch) {
@@ -59,15 +62,6 @@ func TestManifestsRun(t *testing.T) {
 		checkRefused(t, writes["update"](t.Context(), d.api, cm, strconv.FormatUint(second.Epoch, 10)), "is stale")
 		d.checkRights()
 	})
-}
-
-func buildController(t *testing.T) string {
-	t.Helper()
-	binary := filepath.Join(t.TempDir(), "controller")
-	if out, err := exec.Command(goCommand(), "build", "-race", "-o", binary, "../../examples/controller").CombinedOutput(); err != nil {
-		t.Fatalf("building the controller: %v\n%s", err, out)
-	}
-	return binary
 }
 
 // checkRights reports the commands that Redis has refused to its user, except CLIENT SETINFO, which is not needed.

@@ -91,7 +91,7 @@ func TestOperatorWithRefusedCredentialsLeavesTheLeadToAnother(t *testing.T) {
 			checkWithin(t, "leads without an API server", first.await("warm").At, first.await("leading").At, short.Lease/2)
 		}
 		w.startPod(by).await("leading")
-		if first.kill(); strings.Contains(first.stderr.String(), "revoked-token") {
+		if first.Kill(); strings.Contains(first.Log(), "revoked-token") {
 			t.Error("the log has the token")
 		}
 	})
@@ -148,7 +148,7 @@ func TestEmergencyExitLeadsBackToTheLease(t *testing.T) {
 
 	stepTwo.terminate() // scale to 0
 	stepTwo.awaitExit()
-	if follower.stopAndCount(`logger="redlock.go-redis"`) == 0 || strings.Contains("\n"+follower.stderr.String(), "\nredis: ") {
+	if follower.stopAndCount(`logger="redlock.go-redis"`) == 0 || strings.Contains("\n"+follower.Log(), "\nredis: ") {
 		t.Error("the lines of go-redis do not reach the manager's logger")
 	}
 	back := w.startPod(byLease, writes).awaitReady()

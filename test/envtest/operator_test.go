@@ -192,7 +192,7 @@ func (p pod) stopAndCount(text string) int {
 	p.t.Helper()
 	p.terminate()
 	p.awaitExit()
-	return strings.Count(p.stderr.String(), text)
+	return strings.Count(p.Log(), text)
 }
 
 // kubeconfigAs returns a kubeconfig whose user is changed.

@@ -30,7 +30,7 @@ func TestOrLeaseKeepsItsTermWhileRedisIsAwayAndRestartsEmpty(t *testing.T) {
 	w.checkReplaced(follower, at, brisk.Lease/2)
 	leader.awaitExit()
 	for _, line := range []string{`"Lost one store; the term lasts while the other holds"`, `"Took a store back"`} {
-		if !hasLine(leader.stderr.String(), line, `store="redis"`) {
+		if !hasLine(leader.Log(), line, `store="redis"`) {
 			t.Errorf("the log does not say %s of Redis", line)
 		}
 	}

@@ -21,7 +21,7 @@ func checkNotReady(t *testing.T, p pod, reason string) {
 	if p.isReady() {
 		t.Errorf("%s is ready", p.id)
 	}
-	if p.stopAndCount("Not ready"); !hasLine(p.stderr.String(), "Not ready", reason) {
+	if p.stopAndCount("Not ready"); !hasLine(p.Log(), "Not ready", reason) {
 		t.Errorf("%s does not say %q", p.id, reason)
 	}
 }

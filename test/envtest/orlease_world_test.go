@@ -17,6 +17,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/terms"
 )
 
 // brisk durations are two fifths of the defaults. They leave a busy machine more room than short ones.
@@ -69,7 +70,7 @@ func volatile(p *plan) { p.Operator.Volatile = true }
 // crash kills p, notes that its work has ended, and returns when.
 func (p pod) crash() (at int64) {
 	at = now()
-	p.kill()
+	p.Kill()
 	p.log.add(entry{event{What: "killed", At: now()}, p.process})
 	return at
 }
@@ -115,8 +116,8 @@ func (w *world) awaitBothStores(leader pod) {
 func (w *world) checkSameTerm(leader, follower linkedPod) {
 	w.t.Helper()
 	w.awaitBothStores(leader.pod)
-	if terms := w.checkTerms(); terms != 1 || leader.has("returned") || follower.has("returned") {
-		w.t.Fatalf("there were %d terms, or a process has exited", terms)
+	if n := w.checkTerms(); n != 1 || leader.has("returned") || follower.has("returned") {
+		w.t.Fatalf("there were %d terms, or a process has exited", n)
 	}
 }
 
@@ -125,34 +126,33 @@ func (w *world) checkReplaced(next linkedPod, at int64, limit time.Duration) {
 	w.t.Helper()
 	checkWithin(w.t, "replaced", at, next.await("leading").At, limit)
 	w.awaitBothStores(next.pod)
-	if terms := w.checkTerms(); terms != 2 || next.has("returned") {
-		w.t.Errorf("there were %d terms, or the next leader has exited", terms)
+	if n := w.checkTerms(); n != 2 || next.has("returned") {
+		w.t.Errorf("there were %d terms, or the next leader has exited", n)
 	}
 }
 
 // checkTerms checks that the work of each operator has ended before that of the next begins, and that epochs grow. It returns the
 // number of terms.
-func (w *world) checkTerms() (terms int) {
+func (w *world) checkTerms() int {
 	w.t.Helper()
 	w.log.mu.Lock()
 	entries := slices.Clone(w.log.entries)
 	w.log.mu.Unlock()
 	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.At, b.At) })
-	var working *process
-	var highest uint64
+	var all []terms.Term
 	for _, e := range entries {
-		switch {
+		switch last := len(all) - 1; {
 		case e.What == "leading":
-			if working != nil {
-				w.t.Errorf("%s begins while %s works", e.by.id, working.id)
+			if e.Epoch == 0 && e.by.kind != byLease {
+				w.t.Errorf("%s leads without an epoch", e.by.id)
 			}
-			if e.Epoch <= highest && e.by.kind != byLease {
-				w.t.Errorf("%s has epoch %d after %d", e.by.id, e.Epoch, highest)
-			}
-			working, highest, terms = e.by, max(highest, e.Epoch), terms+1
-		case e.by == working && (e.What == "stopped leading" || e.What == "killed"):
-			working = nil
+			all = append(all, terms.Term{Who: e.by.id, Epoch: e.Epoch, NoEpoch: e.Epoch == 0, From: time.Unix(0, e.At)})
+		case last >= 0 && all[last].Who == e.by.id && (e.What == "stopped leading" || e.What == "killed"):
+			all[last].To = time.Unix(0, e.At)
 		}
 	}
-	return terms
+	if err := terms.Check(all); err != nil {
+		w.t.Error(err)
+	}
+	return len(all)
 }

@@ -3,18 +3,15 @@
 package envtest
 
 import (
-	"bufio"
-	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
-	"os"
-	"os/exec"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	testprocess "github.com/ndyakov/go-redlock/internal/testkit/process"
 )
 
 // logbook has the events of all candidates of one election, in order.
@@ -79,14 +76,11 @@ func (l *logbook) leaderAfter(t *testing.T, at int64) entry {
 
 // process is a candidate in its own process.
 type process struct {
-	t      *testing.T
-	id     string
-	kind   lockKind
-	log    *logbook
-	cmd    *exec.Cmd
-	in     io.Closer
-	stderr bytes.Buffer
-	exited chan struct{}
+	*child
+	t    *testing.T
+	id   string
+	kind lockKind
+	log  *logbook
 }
 
 func spawn(t *testing.T, pl plan, log *logbook) *process {
@@ -95,65 +89,18 @@ func spawn(t *testing.T, pl plan, log *logbook) *process {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &process{t: t, id: pl.ID, kind: pl.Lock, log: log, exited: make(chan struct{})}
-	p.cmd = exec.Command(os.Args[0])
-	p.cmd.Env = append(os.Environ(), planVariable+"="+string(line))
-	p.cmd.Stderr = &p.stderr
-	if p.in, err = p.cmd.StdinPipe(); err != nil {
-		t.Fatal(err)
-	}
-	out, err := p.cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := p.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go p.read(out)
-	t.Cleanup(p.end)
+	p := &process{t: t, id: pl.ID, kind: pl.Lock, log: log}
+	cmd := testprocess.Self(planVariable + "=" + string(line))
+	cmd.Stdout = testprocess.Lines(p.note)
+	p.child = startChild(t, p.id, cmd)
 	return p
 }
 
-func (p *process) read(out io.Reader) {
-	defer close(p.exited)
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		var e event
-		if json.Unmarshal(lines.Bytes(), &e) == nil {
-			p.log.add(entry{e, p})
-		}
+func (p *process) note(line string) {
+	var e event
+	if json.Unmarshal([]byte(line), &e) == nil {
+		p.log.add(entry{e, p})
 	}
-	_ = p.cmd.Wait()
-}
-
-// end is the cleanup.
-func (p *process) end() {
-	p.kill()
-	if races := races(p.stderr.String()); races > 0 {
-		p.t.Errorf("%s: %d data races", p.id, races)
-	}
-	if p.t.Failed() {
-		p.t.Logf("%s wrote:\n%s", p.id, p.stderr.String())
-	}
-}
-
-// races counts the data races in a log, except one of controller-runtime: a manager that stops for another reason while its
-// elector stops leading reads a timeout that the elector's callback sets.
-func races(log string) (n int) {
-	for _, report := range strings.Split(log, "==================") {
-		upstream := strings.Contains(report, "controllerManager).engageStopProcedure(") &&
-			strings.Contains(report, "controllerManager).initLeaderElector.")
-		if strings.Contains(report, "WARNING: DATA RACE") && !upstream {
-			n++
-		}
-	}
-	return n
-}
-
-// kill ends the process with SIGKILL, and waits for its end.
-func (p *process) kill() {
-	_ = p.cmd.Process.Kill() // or it has exited already
-	<-p.exited
-	_ = p.in.Close()
 }
 
 // terminate sends SIGTERM, and returns when.
@@ -161,7 +108,7 @@ func (p *process) terminate() (at int64) {
 	p.t.Helper()
 	p.await("ready")
 	at = now()
-	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+	if err := p.Signal(syscall.SIGTERM); err != nil {
 		p.t.Fatal(err)
 	}
 	return at
@@ -170,7 +117,7 @@ func (p *process) terminate() (at int64) {
 func (p *process) awaitExit() entry {
 	p.t.Helper()
 	e := p.await("exit")
-	<-p.exited
+	<-p.Exited()
 	if e.Leaks != "" {
 		p.t.Errorf("%s left goroutines:\n%s", p.id, e.Leaks)
 	}

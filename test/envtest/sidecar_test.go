@@ -8,8 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -217,17 +215,8 @@ func (s *sidecars) start(pod string) *sidecar {
 		}
 	}
 	r := &sidecar{t: s.t, redis: redistest.NewProxy(s.t, s.deployment.redis[0].Addr())}
-	server := strings.Trim(strings.TrimPrefix(apiServer.Config.Host, "https://"), "/")
-	r.api = redistest.NewProxy(s.t, server)
-	config, err := os.ReadFile(s.kubeconfig)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	kubeconfig := filepath.Join(s.t.TempDir(), "kubeconfig")
-	config = []byte(strings.ReplaceAll(string(config), server, r.api.Addr()))
-	if err := os.WriteFile(kubeconfig, config, 0o600); err != nil {
-		s.t.Fatal(err)
-	}
+	var kubeconfig string
+	r.api, kubeconfig = apiServer.Proxy(s.t, s.kubeconfig)
 
 	expand := strings.NewReplacer("$(POD_NAME)", pod, "$(POD_NAMESPACE)", s.namespace, "redis:6379", r.redis.Addr())
 	var args []string

@@ -3,12 +3,8 @@
 package envtest
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"net/url"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +16,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -141,7 +138,7 @@ func (w *world) startN(n int, by lockKind) []*process {
 // kill ends a candidate with SIGKILL, and tells the witness that it has left.
 func (w *world) kill(p *process) {
 	w.t.Helper()
-	p.kill()
+	p.Kill()
 	err := leaveScript.Run(w.t.Context(), w.witness.Client(), []string{witnessLeader, witnessFaults}, p.id).Err()
 	if err != nil {
 		w.t.Fatal(err)
@@ -232,18 +229,14 @@ func (w *world) awaitListeners(n int64) {
 			if seen++; err != nil || got[w.channel()] < n {
 				seen = 0
 			}
-			return seen > 10 // a tenth of a second
+			return seen > 10 // times wait.Interval
 		})
 	}
 }
 
 func eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("it did not happen within %v that %s", patience, what)
-		}
-	}
+	wait.For(t, patience, what, holds)
 }
 
 // holder returns the holder of the lease in Redis.
@@ -259,19 +252,5 @@ func (w *world) holder() candidate.Holder {
 // proxied returns a proxy for the API server, and a kubeconfig that uses it.
 func proxied(t *testing.T) (proxy *redistest.Proxy, path string) {
 	t.Helper()
-	server, err := url.Parse(apiServer.Config.Host)
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := server.Host
-	proxy = redistest.NewProxy(t, addr)
-	given, err := os.ReadFile(apiServer.Path)
-	if err != nil || !bytes.Contains(given, []byte(addr)) {
-		t.Fatalf("the kubeconfig does not name %s: %v", addr, err)
-	}
-	path = filepath.Join(t.TempDir(), "kubeconfig")
-	if err := os.WriteFile(path, bytes.ReplaceAll(given, []byte(addr), []byte(proxy.Addr())), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return proxy, path
+	return apiServer.Proxy(t, apiServer.Path)
 }

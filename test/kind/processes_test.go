@@ -6,10 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -20,13 +18,14 @@ import (
 	"sigs.k8s.io/e2e-framework/pkg/envconf"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/apiserver"
+	"github.com/ndyakov/go-redlock/internal/testkit/command"
+	testprocess "github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
 // The processes of all scenarios share these.
 var shared struct {
 	api    *apiserver.Server
-	assets string // the folder with the binaries of Kubernetes
 	dir    string
 	binary string
 }
@@ -38,16 +37,11 @@ func startProcessSite(ctx context.Context, _ *envconf.Config) (_ context.Context
 	if shared.dir, err = os.MkdirTemp("", "kind-"); err != nil {
 		return ctx, err
 	}
-	shared.assets = os.Getenv("KUBEBUILDER_ASSETS") // which Start changes
 	if shared.api, err = apiserver.Start(shared.dir); err != nil {
 		return ctx, err
 	}
-	shared.binary = filepath.Join(shared.dir, "controller")
-	out, err := exec.CommandContext(ctx, "go", "-C", "../..", "build", "-o", shared.binary, "./examples/controller").CombinedOutput()
-	if err != nil {
-		return ctx, fmt.Errorf("building the example: %w\n%s", err, out)
-	}
-	return ctx, nil
+	shared.binary, err = command.BuildProgram(shared.dir, "examples/controller")
+	return ctx, err
 }
 
 func stopProcessSite(ctx context.Context, _ *envconf.Config) (context.Context, error) {
@@ -66,10 +60,9 @@ type processes struct {
 }
 
 type process struct {
-	cmd     *exec.Cmd
-	stdin   io.Closer // open as long as the test lives: the replica ends with it
+	*testprocess.Process
 	proxies []*redistest.Proxy
-	ended   chan struct{}
+	ended   chan struct{} // closed when the timeline has its end
 }
 
 func newProcesses(t *testing.T, servers int) *processes {
@@ -100,28 +93,25 @@ func (p *processes) add(ctx context.Context) (name string, err error) {
 		r.proxies = append(r.proxies, proxy)
 		addrs = append(addrs, proxy.Addr())
 	}
-	r.cmd = exec.Command(shared.binary, "--replica", "--redis", strings.Join(addrs, ","), "--identity", name, "--name", p.t.Name(),
+	cmd := exec.Command(shared.binary, "--replica", "--redis", strings.Join(addrs, ","), "--identity", name, "--name", p.t.Name(),
 		"--lease-duration", leaseDuration.String(), "--renew-deadline", renewDeadline.String(), "--retry-period", retryPeriod.String(),
 		"--kubeconfig", shared.api.Path, "--watch-namespace", "default")
-	r.cmd.Env = append(os.Environ(), "EXAMPLE_CONTROLLER_DEMO=1") // it ends when its standard input does
-	r.cmd.Stderr = io.Discard
-	if r.stdin, err = r.cmd.StdinPipe(); err != nil {
+	cmd.Env = append(os.Environ(), "EXAMPLE_CONTROLLER_DEMO=1") // it ends when its standard input does
+	if _, err := cmd.StdinPipe(); err != nil {
 		return name, err
 	}
-	out, err := r.cmd.StdoutPipe()
-	if err != nil {
+	var epoch uint64
+	cmd.Stdout = testprocess.Lines(func(line string) { epoch = max(epoch, p.lines.add(line)) })
+	if r.Process, err = testprocess.Start(cmd); err != nil {
 		return name, err
 	}
-	if err := r.cmd.Start(); err != nil {
-		return name, err
-	}
+	p.t.Cleanup(r.Kill)
 	p.mu.Lock()
 	p.running[name] = r
 	p.mu.Unlock()
 	go func() {
 		defer close(r.ended)
-		epoch := p.lines.read(out)
-		_ = r.cmd.Wait()
+		<-r.Exited()
 		p.lines.end(name, epoch, time.Now())
 	}()
 	return name, p.lines.await(ctx, name, "running", time.Time{})
@@ -148,7 +138,7 @@ func (p *processes) replicas(context.Context) (names []string, err error) {
 
 func (p *processes) signal(ctx context.Context, name string, s syscall.Signal) error {
 	r := p.take(name)
-	if err := r.cmd.Process.Signal(s); err != nil {
+	if err := r.Signal(s); err != nil {
 		return err
 	}
 	return r.wait(ctx, name)

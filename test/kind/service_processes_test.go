@@ -72,7 +72,7 @@ func (p *sidecarProcesses) start(ctx context.Context) error {
 
 // prepare starts what must run before the Pods.
 func (p *sidecarProcesses) prepare(ctx context.Context) (err error) {
-	manager := exec.Command(filepath.Join(shared.assets, "kube-controller-manager"), "--kubeconfig", shared.api.Path,
+	manager := exec.Command(filepath.Join(os.Getenv("KUBEBUILDER_ASSETS"), "kube-controller-manager"), "--kubeconfig", shared.api.Path,
 		"--controllers=endpointslice-controller", "--leader-elect=false", "--secure-port=0")
 	controller, err := testprocess.Start(manager)
 	if err != nil {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/terms"
 )
 
 // event is a line of a replica's standard output.
@@ -43,16 +45,17 @@ type timeline struct {
 // read records the events of a replica until its output ends, and returns the epoch of its last term, or 0.
 func (l *timeline) read(out io.Reader) (epoch uint64) {
 	for lines := bufio.NewScanner(out); lines.Scan(); {
-		var e event
-		if json.Unmarshal(lines.Bytes(), &e) == nil && e.Event != "" {
-			l.add(lines.Text(), e)
-			epoch = max(epoch, e.Epoch)
-		}
+		epoch = max(epoch, l.add(lines.Text()))
 	}
 	return epoch
 }
 
-func (l *timeline) add(line string, e event) {
+// add records the event in a line, if it has one, and returns its epoch.
+func (l *timeline) add(line string) (epoch uint64) {
+	var e event
+	if json.Unmarshal([]byte(line), &e) != nil || e.Event == "" {
+		return 0
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.lines == nil {
@@ -62,6 +65,7 @@ func (l *timeline) add(line string, e event) {
 		l.lines[line] = true
 		l.events = append(l.events, e)
 	}
+	return e.Epoch
 }
 
 // end records that the term of a process has ended by then: one that has lost its lease exits without a word. The epoch tells it
@@ -130,21 +134,16 @@ func (l *timeline) check() error {
 	if broken != nil {
 		return broken
 	}
-	terms := l.terms()
-	for i, t := range terms[min(1, len(terms)):] {
-		before := terms[i]
-		switch {
-		case before.ended.IsZero():
-			return fmt.Errorf("%s leads since %v, and %s still does", t.replica, t.began, before.replica)
-		case before.ended.After(t.began):
-			return fmt.Errorf("%s began to lead %v before %s had ended", t.replica, before.ended.Sub(t.began), before.replica)
-		case before.worked.After(t.began):
+	var all []terms.Term
+	var before term
+	for _, t := range l.terms() {
+		if before.worked.After(t.began) { // even if it counts as killed
 			return fmt.Errorf("%s still worked %v after %s had begun", before.replica, before.worked.Sub(t.began), t.replica)
-		case t.epoch <= before.epoch:
-			return fmt.Errorf("%s leads under epoch %d, %s did before under epoch %d", t.replica, t.epoch, before.replica, before.epoch)
 		}
+		all = append(all, terms.Term{Who: t.replica, Epoch: t.epoch, From: t.began, To: t.ended})
+		before = *t
 	}
-	return nil
+	return terms.Check(all)
 }
 
 // judge repeats check for a while: outputs are read concurrently, so a leader's first events may arrive before its predecessor's

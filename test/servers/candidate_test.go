@@ -64,8 +64,8 @@ func (c *candidate) epoch() (epoch uint64) {
 	if leads := c.leads.Load(); leads != nil {
 		epoch = (*leads)()
 	}
-	if s := c.stopping.Load(); epoch == 0 && s != nil && time.Now().Before(s.to) {
-		return s.epoch
+	if s := c.stopping.Load(); epoch == 0 && s != nil && time.Now().Before(s.To) {
+		return s.Epoch
 	}
 	return epoch
 }
@@ -76,7 +76,7 @@ const stopTime = 4 * time.Second
 func (c *candidate) stopWork(epoch uint64) {
 	if c.slowToStop.Swap(false) {
 		now := time.Now()
-		c.stopping.Store(&term{c.name, epoch, span{now, now.Add(stopTime)}})
+		c.stopping.Store(&term{Who: c.name, Epoch: epoch, From: now, To: now.Add(stopTime)})
 		time.Sleep(stopTime)
 	}
 }

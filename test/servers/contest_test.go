@@ -11,6 +11,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/terms"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -141,26 +142,18 @@ func (c *contest) leader() *candidate {
 // awaitTerm waits for the n-th term. It returns nothing if the term does not begin in time.
 func (c *contest) awaitTerm(n int, begin time.Time, within time.Duration) (term, bool) {
 	c.t.Helper()
-	for {
-		if h := c.judge.history(); len(h) >= n {
-			return h[n-1], true
-		}
-		if c.judge.since(begin) > within {
-			c.t.Errorf("%v: term %d has not begun within %v of %v; %s", c, n, within, begin.Format("05.000"), c.logs())
-			return term{}, false
-		}
-		time.Sleep(c.judge.interval())
+	if !c.judge.await(begin, within, func() bool { return len(c.judge.history()) >= n }) {
+		c.t.Errorf("%v: term %d has not begun within %v of %v; %s", c, n, within, begin.Format("05.000"), c.logs())
+		return term{}, false
 	}
+	return c.judge.history()[n-1], true
 }
 
 // awaitLeader waits for a leader, and fails the test if there is none in time after the servers are back.
 func (c *contest) awaitLeader(back time.Time, within time.Duration) {
 	c.t.Helper()
-	for ; c.leader() == nil; time.Sleep(lookInterval) {
-		if c.judge.since(back) > within {
-			c.t.Errorf("%v: nobody leads %v after the servers are back; %s", c, within, c.logs())
-			return
-		}
+	if !c.judge.await(back, within, func() bool { return c.leader() != nil }) {
+		c.t.Errorf("%v: nobody leads %v after the servers are back; %s", c, within, c.logs())
 	}
 }
 
@@ -190,7 +183,7 @@ func (c *contest) handOver(within time.Duration) time.Duration {
 	if !ok {
 		return -1
 	}
-	return next.from.Sub(begin)
+	return next.From.Sub(begin)
 }
 
 // verify fails the test if two candidates led at the same time, or an epoch did not grow.
@@ -204,11 +197,8 @@ func (c *contest) verify() {
 	for _, f := range faults {
 		c.t.Errorf("%v: %s", c, f)
 	}
-	h := c.judge.history()
-	for i := 1; i < len(h); i++ {
-		if h[i].epoch <= h[i-1].epoch && !c.mayRegress {
-			c.t.Errorf("%v: epoch %d came after %d", c, h[i].epoch, h[i-1].epoch)
-		}
+	if err := terms.CheckEpochs(c.judge.history()); err != nil && !c.mayRegress {
+		c.t.Errorf("%v: %v", c, err)
 	}
 }
 
@@ -216,7 +206,7 @@ func (c *contest) verify() {
 func (c *contest) logs() string {
 	var b strings.Builder
 	for _, t := range c.judge.history() {
-		fmt.Fprintf(&b, "\n  %s led under epoch %d from %s to %s", t.who, t.epoch, t.from.Format("05.000"), t.to.Format("05.000"))
+		fmt.Fprintf(&b, "\n  %s led under epoch %d from %s to %s", t.Who, t.Epoch, t.From.Format("05.000"), t.To.Format("05.000"))
 	}
 	for _, cand := range c.all() {
 		fmt.Fprintf(&b, "\n  %s logged:\n\t%s", cand.name, cand.log)

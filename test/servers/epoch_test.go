@@ -43,7 +43,7 @@ func TestLeaderWithTooLowAnEpochGetsAHigherTerm(t *testing.T) {
 
 	f.each(func(x *contest) {
 		h := x.judge.history()
-		known, low := h[2].epoch, h[3].epoch
+		known, low := h[2].Epoch, h[3].Epoch
 		if low >= known {
 			t.Errorf("%v: the newcomer has epoch %d after %d, so there is nothing to mend", x, low, known)
 		}
@@ -51,13 +51,13 @@ func TestLeaderWithTooLowAnEpochGetsAHigherTerm(t *testing.T) {
 		if !ok {
 			return
 		}
-		t.Logf("%v: %s leads with epoch %d, %v after the follower is back", x, next.who, next.epoch, next.from.Sub(back))
-		if next.epoch <= known {
-			t.Errorf("%v: the next term has epoch %d, want more than %d: %s", x, next.epoch, known, x.logs())
+		t.Logf("%v: %s leads with epoch %d, %v after the follower is back", x, next.Who, next.Epoch, next.From.Sub(back))
+		if next.Epoch <= known {
+			t.Errorf("%v: the next term has epoch %d, want more than %d: %s", x, next.Epoch, known, x.logs())
 		}
 		time.Sleep(settleTime)
 		x.wantTerms(5, failed)
-		x.record(x.row(back, next.from), -1)
+		x.record(x.row(back, next.From), -1)
 	})
 }
 

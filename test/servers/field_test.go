@@ -140,10 +140,10 @@ func (f field) wantReplaced(failed time.Time, d time.Duration) {
 		if !ok {
 			return
 		}
-		x.t.Logf("%v: %s leads %v after the fault", x, next.who, next.from.Sub(failed))
+		x.t.Logf("%v: %s leads %v after the fault", x, next.Who, next.From.Sub(failed))
 		time.Sleep(settleTime)
 		x.wantTerms(2, failed)
-		x.record(x.row(failed, next.from), -1)
+		x.record(x.row(failed, next.From), -1)
 	})
 }
 

@@ -43,7 +43,7 @@ func (t *table) print(w io.Writer) {
 // row describes the effect of a failure so far, in all columns but the last.
 func (c *contest) row(failed, back time.Time) string {
 	h := c.judge.history()
-	return fmt.Sprintf("| %s | %s | %v | %d | %d to %d | %s | %s | %s |", c.fault, c.kind, c.durations, len(h), h[0].epoch, h[len(h)-1].epoch,
+	return fmt.Sprintf("| %s | %s | %v | %d | %d to %d | %s | %s | %s |", c.fault, c.kind, c.durations, len(h), h[0].Epoch, h[len(h)-1].Epoch,
 		inMilliseconds(c.judge.longestOverlap()), inMilliseconds(c.judge.longestGap(failed)), inMilliseconds(ledAfter(h, back)))
 }
 
@@ -59,7 +59,7 @@ func (c *contest) record(row string, handover time.Duration) {
 func ledAfter(h []term, back time.Time) time.Duration {
 	after := time.Duration(-1)
 	for _, t := range h {
-		if d := max(0, t.from.Sub(back)); t.to.After(back) && (after < 0 || d < after) {
+		if d := max(0, t.From.Sub(back)); t.To.After(back) && (after < 0 || d < after) {
 			after = d
 		}
 	}

@@ -152,7 +152,7 @@ func wantSecondTerms(t *testing.T, contests []*contest, replicas []*redistest.Se
 		contests = slices.DeleteFunc(contests, func(x *contest) bool {
 			switch h := x.judge.history(); {
 			case len(h) > 1:
-				t.Logf("%v: %s leads %v after the servers are back", x, h[1].who, h[1].from.Sub(back))
+				t.Logf("%v: %s leads %v after the servers are back", x, h[1].Who, h[1].From.Sub(back))
 			case x.judge.since(back) > x.firstContactWithin()+x.lease || time.Since(begin) > 90*time.Second:
 				t.Errorf("%v: nobody leads, and the servers are back since %s: %s", x, back.Format("05.000"), x.logs())
 			default:

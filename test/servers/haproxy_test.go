@@ -60,11 +60,7 @@ func startHAProxy(t *testing.T, d *redistest.Sentinel) string {
 	}
 	cmd := exec.Command("haproxy", "-db", "-f", file)
 	cmd.Stderr = t.Output()
-	p, err := process.Start(cmd)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(p.Kill)
+	process.StartFor(t, cmd)
 	return addr
 }
 

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/terms"
 )
 
 // resource is a protected resource: it stores the highest epoch.
@@ -62,11 +64,7 @@ type judge struct {
 }
 
 // term is the time in which a candidate was observed to lead.
-type term struct {
-	who   string
-	epoch uint64
-	span
-}
+type term = terms.Term
 
 type span struct{ from, to time.Time }
 
@@ -169,12 +167,12 @@ func (j *judge) wasBusy(since time.Time) bool {
 
 func (j *judge) led(who string, epoch uint64, now time.Time) {
 	for i := range j.terms {
-		if t := &j.terms[i]; t.who == who && t.epoch == epoch {
-			t.to = now
+		if t := &j.terms[i]; t.Who == who && t.Epoch == epoch {
+			t.To = now
 			return
 		}
 	}
-	j.terms = append(j.terms, term{who, epoch, span{now, now}})
+	j.terms = append(j.terms, term{Who: who, Epoch: epoch, From: now, To: now})
 }
 
 // extend extends the last span if it continues, or begins a new one.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -24,18 +25,13 @@ func startKvrocks(t *testing.T) string {
 	}
 	host, port, _ := net.SplitHostPort(address)
 	dir := t.TempDir()
-	p, err := process.Start(exec.Command(os.Getenv("KVROCKS_SERVER"),
-		"--bind", host, "--port", port, "--dir", dir, "--pidfile", filepath.Join(dir, "pid")))
-	if err != nil {
-		t.Fatal("KVROCKS_SERVER must name a Kvrocks: ", err)
+	program := os.Getenv("KVROCKS_SERVER")
+	if program == "" {
+		t.Fatal("KVROCKS_SERVER must name a Kvrocks")
 	}
-	t.Cleanup(p.Kill)
+	process.StartFor(t, exec.Command(program, "--bind", host, "--port", port, "--dir", dir, "--pidfile", filepath.Join(dir, "pid")))
 	m := open(t, address, seedConfig)
-	for begin := time.Now(); m.Probe(t.Context(), "probe", "") != nil; time.Sleep(glanceInterval) {
-		if time.Since(begin) > startWithin {
-			t.Fatalf("Kvrocks does not answer: %v", m.Probe(t.Context(), "probe", ""))
-		}
-	}
+	wait.ForSuccess(t, startWithin, "Kvrocks answers", func() error { return m.Probe(t.Context(), "probe", "") })
 	t.Logf("started Kvrocks at %s", address)
 	return address
 }

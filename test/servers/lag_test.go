@@ -76,8 +76,8 @@ func TestReplicaWithoutTheLeaseIsPromoted(t *testing.T) {
 		}
 		time.Sleep(settleTime)
 		for _, x := range contests {
-			if h := x.judge.history(); h[0].to.Sub(back) > learnsWithin(x.durations) && !x.judge.wasBusy(back) {
-				x.t.Errorf("%v: the leader went on for %v: %s", x, h[0].to.Sub(back), x.logs())
+			if h := x.judge.history(); h[0].To.Sub(back) > learnsWithin(x.durations) && !x.judge.wasBusy(back) {
+				x.t.Errorf("%v: the leader went on for %v: %s", x, h[0].To.Sub(back), x.logs())
 			}
 			if x.durations == long {
 				x.wantLossTold(gone)

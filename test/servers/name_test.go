@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // name is one address for a Redis. Each candidate has its own proxy, so that the name can be stale for some and not for others.
@@ -54,11 +55,7 @@ func replicate(t *testing.T, s *redistest.Server, addr string) {
 	t.Helper()
 	host, port, _ := net.SplitHostPort(addr)
 	do(t, s, "REPLICAOF "+host+" "+port)
-	for begin := time.Now(); replication(t, s, "master_link_status") != "up"; time.Sleep(glanceInterval) {
-		if time.Since(begin) > time.Minute {
-			t.Fatalf("%s has not become a replica of %s", s.Addr(), addr)
-		}
-	}
+	wait.For(t, time.Minute, s.Addr()+" is a replica of "+addr, func() bool { return replication(t, s, "master_link_status") == "up" })
 }
 
 func replication(t *testing.T, s *redistest.Server, item string) string {
@@ -70,11 +67,9 @@ func awaitCopy(t *testing.T, primary, replica *redistest.Server) {
 	t.Helper()
 	marker := redistest.Key(t)
 	do(t, primary, "SET "+marker+" 1")
-	for begin := time.Now(); replica.Client().Exists(t.Context(), marker).Val() == 0; time.Sleep(glanceInterval) {
-		if time.Since(begin) > time.Minute {
-			t.Fatalf("%s does not get the writes of %s", replica.Addr(), primary.Addr())
-		}
-	}
+	wait.For(t, time.Minute, replica.Addr()+" gets the writes of "+primary.Addr(), func() bool {
+		return replica.Client().Exists(t.Context(), marker).Val() != 0
+	})
 }
 
 // promote makes the replica a primary, and returns the time of that.

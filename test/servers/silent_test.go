@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -23,15 +24,7 @@ const findsWithin = 3 * time.Second
 
 func awaitAnswer(t *testing.T, client *redis.Client) {
 	t.Helper()
-	for begin := time.Now(); ; time.Sleep(20 * time.Millisecond) {
-		err := client.Ping(t.Context()).Err()
-		if err == nil {
-			return
-		}
-		if time.Since(begin) > time.Minute {
-			t.Fatal(err)
-		}
-	}
+	wait.ForSuccess(t, time.Minute, "Redis answers", func() error { return client.Ping(t.Context()).Err() })
 }
 
 // awaitRenewal waits until the leader renews its lease on the new primary.

@@ -102,7 +102,7 @@ func TestSlowAnswersLetANewProcessLeadAndRelease(t *testing.T) {
 			if !ok {
 				return
 			}
-			t.Logf("%v: it leads after %v", x, first.from.Sub(begin))
+			t.Logf("%v: it leads after %v", x, first.From.Sub(begin))
 			time.Sleep(x.renewPeriod() + answer)
 			x.wantUnbroken(begin)
 			x.all()[0].end()

@@ -40,19 +40,19 @@ func loseUnderWork(t *testing.T, k kind, disturb, mend func(*redistest.Proxy)) {
 	}
 	mend(n["first"])
 	work := leader.stopping.Load()
-	defer func() { time.Sleep(time.Until(work.to)) }() // client-go does not wait for its work
-	x.mayOverlap = max(0, work.to.Sub(ttlEnd))
+	defer func() { time.Sleep(time.Until(work.To)) }() // client-go does not wait for its work
+	x.mayOverlap = max(0, work.To.Sub(ttlEnd))
 
 	// A renewal that was held up extends the lease once more.
-	next, ok := x.awaitTerm(2, work.from, x.lease+x.pollPeriod()+slack)
+	next, ok := x.awaitTerm(2, work.From, x.lease+x.pollPeriod()+slack)
 	if !ok {
 		return
 	}
-	t.Logf("%v: after the loss, the TTL ends in %v, and the next term begins in %v", x, ttlEnd.Sub(work.from), next.from.Sub(work.from))
-	if next.from.Before(work.to) && next.from.Before(ttlEnd) {
+	t.Logf("%v: after the loss, the TTL ends in %v, and the next term begins in %v", x, ttlEnd.Sub(work.From), next.From.Sub(work.From))
+	if next.From.Before(work.To) && next.From.Before(ttlEnd) {
 		t.Errorf("%v: %s leads %v before the work returns, and %v before the TTL ends: %s",
-			x, next.who, work.to.Sub(next.from), ttlEnd.Sub(next.from), x.logs())
+			x, next.Who, work.To.Sub(next.From), ttlEnd.Sub(next.From), x.logs())
 	}
-	time.Sleep(time.Until(work.to))
-	x.record(x.row(failed, work.from), -1)
+	time.Sleep(time.Until(work.To))
+	x.record(x.row(failed, work.From), -1)
 }

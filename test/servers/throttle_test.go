@@ -3,7 +3,6 @@
 package servers
 
 import (
-	"bufio"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -75,37 +74,17 @@ func startBusyProcess(t *testing.T, address string, f field) *process.Process {
 		c.leads.Store(&leads)
 		x.add(c)
 	}
-	var reader sync.WaitGroup
-	t.Cleanup(reader.Wait) // after the process is killed
-	p, output := process.StartSelf(t, busyVariable+"="+address)
-	reader.Go(func() { readEpochs(t, output, epochs) })
-	return p
-}
-
-func readEpochs(t *testing.T, output *bufio.Scanner, epochs map[kind]*atomic.Uint64) {
-	for output.Scan() {
+	cmd := process.Self(busyVariable + "=" + address)
+	cmd.Stdout = process.Lines(func(line string) {
 		var k kind
 		var epoch uint64
-		if _, err := fmt.Sscan(output.Text(), &k, &epoch); err != nil || epochs[k] == nil {
-			t.Errorf("the busy process prints %q", output.Text())
+		if _, err := fmt.Sscan(line, &k, &epoch); err != nil || epochs[k] == nil {
+			t.Errorf("the busy process prints %q", line)
 			return
 		}
 		epochs[k].Store(epoch)
-	}
-}
-
-// throttle lets p run for 20 ms of each 100, as a CPU limit does, until d has passed.
-func throttle(t *testing.T, p *process.Process, d time.Duration) {
-	for begin := time.Now(); time.Since(begin) < d; {
-		if err := p.Stop(); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(80 * time.Millisecond)
-		if err := p.Continue(); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
+	})
+	return process.StartLogged(t, "the busy process", cmd).Process
 }
 
 func TestSlowProcessKeepsItsTerm(t *testing.T) {
@@ -119,11 +98,10 @@ func TestSlowProcessKeepsItsTerm(t *testing.T) {
 	f.awaitTerm(1, time.Now(), startWithin)
 	f.join("second")
 	failed := time.Now()
-	throttle(t, p, 40*time.Second)
-	select {
-	case <-p.Exited():
-		t.Fatalf("the busy process has ended: %v", p.Err())
-	default:
+	limited, cancel := context.WithTimeout(t.Context(), 40*time.Second)
+	defer cancel()
+	if err := p.Throttle(limited, 20*time.Millisecond, 100*time.Millisecond); err != nil || p.HasExited() {
+		t.Fatalf("the busy process has ended, or cannot be throttled: %v", err)
 	}
 	for _, x := range f {
 		x.wantUnbroken(failed)

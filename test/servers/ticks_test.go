@@ -11,6 +11,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/terms"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -89,7 +90,7 @@ func (k *ticker) run(who string, tick time.Time, fence uint64) {
 	time.Sleep(runTime)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.runs = append(k.runs, run{term{who, fence, span{begin, time.Now()}}, tick, delay})
+	k.runs = append(k.runs, run{term{Who: who, Epoch: fence, From: begin, To: time.Now()}, tick, delay})
 }
 
 func (k *ticker) history() []run {
@@ -124,11 +125,8 @@ func (k *ticker) verify() {
 
 func (k *ticker) verifyOrder(last, r run) {
 	tick := r.tick.Format("05.000")
-	if r.from.Before(last.to) {
-		k.t.Errorf("the run of %s began %v before the end of the last one", tick, last.to.Sub(r.from))
-	}
-	if r.epoch <= last.epoch {
-		k.t.Errorf("the run of %s has token %d after %d", tick, r.epoch, last.epoch)
+	if err := terms.Check([]term{last.term, r.term}); err != nil {
+		k.t.Errorf("the run of %s: %v", tick, err)
 	}
 	if d := r.tick.Sub(last.tick); d.Round(10*time.Millisecond) != k.every {
 		k.t.Errorf("the tick %s is %v after the last one that ran, want %v:\n\t%s", tick, d, k.every, &k.log)

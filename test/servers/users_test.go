@@ -89,12 +89,8 @@ func (c *candidate) runCommand(ctx context.Context) error {
 		fmt.Sprint("--volatile=", x.config.Volatile), fmt.Sprint("--replica-acks=", x.config.ReplicaAcks),
 		fmt.Sprint("--address-ttl=", x.config.AddressTTL),
 		"--", "sh", "-c", "echo $REDLOCK_EPOCH $$; exec sleep 600")
-	cmd.Stderr = writerFunc(func(text string) {
-		for line := range strings.Lines(text) {
-			c.log.logger().Info(line)
-		}
-	})
-	cmd.Stdout = writerFunc(func(text string) {
+	cmd.Stderr = process.Lines(func(line string) { c.log.logger().Info(line) })
+	cmd.Stdout = process.Lines(func(text string) {
 		var epoch uint64
 		var pid int
 		if _, err := fmt.Sscan(text, &epoch, &pid); err != nil {
@@ -124,7 +120,3 @@ func (c *candidate) runCommand(ctx context.Context) error {
 		return err
 	}
 }
-
-type writerFunc func(string)
-
-func (f writerFunc) Write(p []byte) (int, error) { f(string(p)); return len(p), nil }

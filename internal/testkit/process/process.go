@@ -3,13 +3,12 @@
 package process
 
 import (
-	"bufio"
-	"os"
+	"context"
 	"os/exec"
 	"runtime"
 	"sync"
 	"syscall"
-	"testing"
+	"time"
 )
 
 // Process is a child process, with the goroutine that waits for its end. Its methods are safe for concurrent use.
@@ -43,32 +42,31 @@ func Start(cmd *exec.Cmd) (*Process, error) {
 	return p, nil
 }
 
-// StartSelf starts the test binary again, with a variable, name=value, that tells its TestMain what to run. It returns the
-// child's output. The child is killed when the test ends.
-func StartSelf(tb testing.TB, variable string) (*Process, *bufio.Scanner) {
-	tb.Helper()
-	out, in, err := os.Pipe()
-	if err != nil {
-		tb.Fatal(err)
-	}
-	tb.Cleanup(func() { _ = out.Close() })
-	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), variable)
-	cmd.Stdout, cmd.Stderr = in, os.Stderr
-	p, err := Start(cmd)
-	_ = in.Close() // the child has it
-	if err != nil {
-		tb.Fatalf("cannot start the test binary once more: %v", err)
-	}
-	tb.Cleanup(p.Kill)
-	return p, bufio.NewScanner(out)
-}
-
 // Pid returns the process ID, even after the process has ended.
 func (p *Process) Pid() int { return p.cmd.Process.Pid }
 
 // Exited returns a channel that is closed when the process has ended and its output has been copied.
 func (p *Process) Exited() <-chan struct{} { return p.exited }
+
+// HasExited reports whether Exited is closed.
+func (p *Process) HasExited() bool {
+	select {
+	case <-p.exited:
+		return true
+	default:
+		return false
+	}
+}
+
+// ExitsWithin waits for the end of the process, and returns false if it still runs after d.
+func (p *Process) ExitsWithin(d time.Duration) bool {
+	select {
+	case <-p.exited:
+		return true
+	case <-time.After(d):
+		return false
+	}
+}
 
 // Err returns how the process has ended: nil if it exited with 0.
 func (p *Process) Err() error {
@@ -116,5 +114,21 @@ func (p *Process) Continue() error {
 		return err
 	}
 	p.frozen = false
+	return nil
+}
+
+// Throttle lets the process run only for quota of each period, as the CPU limit of a container does. It returns nil when ctx has
+// ended and the process runs, and an error when a signal fails, as it does after the end of the process.
+func (p *Process) Throttle(ctx context.Context, quota, period time.Duration) error {
+	for ctx.Err() == nil {
+		if err := p.Stop(); err != nil {
+			return err
+		}
+		time.Sleep(period - quota)
+		if err := p.Continue(); err != nil {
+			return err
+		}
+		time.Sleep(quota)
+	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -24,28 +25,16 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-func start(t *testing.T, name string, args ...string) *Process {
-	t.Helper()
-	p, err := Start(exec.Command(name, args...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(p.Kill)
-	return p
-}
-
 func awaitExit(t *testing.T, p *Process) {
 	t.Helper()
-	select {
-	case <-p.Exited():
-	case <-time.After(10 * time.Second):
+	if !p.ExitsWithin(10 * time.Second) {
 		t.Fatal("the process does not end")
 	}
 }
 
 func TestErrReportsHowItEnded(t *testing.T) {
 	for status, script := range map[string]string{"": "exit 0", "exit status 3": "exit 3"} {
-		p := start(t, "sh", "-c", script)
+		p := StartFor(t, exec.Command("sh", "-c", script))
 		awaitExit(t, p)
 		got := ""
 		if err := p.Err(); err != nil {
@@ -59,7 +48,7 @@ func TestErrReportsHowItEnded(t *testing.T) {
 
 // A frozen process handles SIGTERM only after it continues.
 func TestStoppedProcessReceivesNothing(t *testing.T) {
-	p := start(t, "sleep", "600")
+	p := StartFor(t, exec.Command("sleep", "600"))
 	for range 2 { // as often as one likes
 		if err := p.Stop(); err != nil {
 			t.Fatal(err)
@@ -68,10 +57,8 @@ func TestStoppedProcessReceivesNothing(t *testing.T) {
 	if err := p.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	select {
-	case <-p.Exited():
+	if p.ExitsWithin(50 * time.Millisecond) {
 		t.Fatal("it ended while it was stopped")
-	case <-time.After(50 * time.Millisecond):
 	}
 	for range 2 {
 		if err := p.Continue(); err != nil {
@@ -85,7 +72,7 @@ func TestStoppedProcessReceivesNothing(t *testing.T) {
 }
 
 func TestKillEndsAStoppedProcess(t *testing.T) {
-	p := start(t, "sleep", "600")
+	p := StartFor(t, exec.Command("sleep", "600"))
 	if err := p.Stop(); err != nil {
 		t.Fatal(err)
 	}
@@ -112,5 +99,16 @@ func TestStartSelf(t *testing.T) {
 	}
 	if lines.Scan() {
 		t.Errorf("it wrote %q as well", lines.Text())
+	}
+}
+
+func TestOnlyCompleteLinesAreHandedOn(t *testing.T) {
+	var lines []string
+	cmd := exec.Command("sh", "-c", `printf 'one\ntw'; echo logged >&2; sleep 0.1; printf 'o\nthr'`)
+	cmd.Stdout = Lines(func(line string) { lines = append(lines, line) })
+	p := StartLogged(t, "sh", cmd)
+	awaitExit(t, p.Process)
+	if !slices.Equal(lines, []string{"one", "two"}) || p.Log() != "logged\n" {
+		t.Errorf("the lines are %q, and the log is %q", lines, p.Log())
 	}
 }

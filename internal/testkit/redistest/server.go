@@ -230,10 +230,5 @@ func (s *Server) kill() {
 func (s *Server) isRunning() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	select {
-	case <-s.proc.Exited():
-		return false
-	default:
-		return !s.frozen
-	}
+	return !s.proc.HasExited() && !s.frozen
 }
