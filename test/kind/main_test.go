@@ -43,6 +43,13 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
+// sideBySide lets a scenario of processes run beside the others, since they mostly wait. In a cluster they share the nodes.
+func sideBySide(t *testing.T) {
+	if *manifests == "" {
+		t.Parallel()
+	}
+}
+
 func newSite(t *testing.T, name string, servers int) site {
 	if *manifests != "" {
 		return newPods(t, controller, name)

@@ -25,14 +25,15 @@ import (
 
 // The processes of all scenarios share these.
 var shared struct {
-	api    *apiserver.Server
-	dir    string
-	binary string
+	api *apiserver.Server
+	dir string
+
+	controller, redlock string // programs, built before any time is measured
 }
 
 func nothing(ctx context.Context, _ *envconf.Config) (context.Context, error) { return ctx, nil }
 
-// startProcessSite starts an API server and builds the example.
+// startProcessSite starts an API server and builds the programs.
 func startProcessSite(ctx context.Context, _ *envconf.Config) (_ context.Context, err error) {
 	if shared.dir, err = os.MkdirTemp("", "kind-"); err != nil {
 		return ctx, err
@@ -40,7 +41,10 @@ func startProcessSite(ctx context.Context, _ *envconf.Config) (_ context.Context
 	if shared.api, err = apiserver.Start(shared.dir); err != nil {
 		return ctx, err
 	}
-	shared.binary, err = command.BuildProgram(shared.dir, "examples/controller")
+	if shared.controller, err = command.BuildProgram(shared.dir, "examples/controller"); err != nil {
+		return ctx, err
+	}
+	shared.redlock, err = command.Build(shared.dir)
 	return ctx, err
 }
 
@@ -93,7 +97,7 @@ func (p *processes) add(ctx context.Context) (name string, err error) {
 		r.proxies = append(r.proxies, proxy)
 		addrs = append(addrs, proxy.Addr())
 	}
-	cmd := exec.Command(shared.binary, "--replica", "--redis", strings.Join(addrs, ","), "--identity", name, "--name", p.t.Name(),
+	cmd := exec.Command(shared.controller, "--replica", "--redis", strings.Join(addrs, ","), "--identity", name, "--name", p.t.Name(),
 		"--lease-duration", leaseDuration.String(), "--renew-deadline", renewDeadline.String(), "--retry-period", retryPeriod.String(),
 		"--kubeconfig", shared.api.Path, "--watch-namespace", "default")
 	cmd.Env = append(os.Environ(), "EXAMPLE_CONTROLLER_DEMO=1") // it ends when its standard input does

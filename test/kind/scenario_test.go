@@ -61,6 +61,7 @@ type chapter struct {
 }
 
 func scenario(t *testing.T, name string, servers int) {
+	sideBySide(t)
 	s := &story{site: newSite(t, name, servers), name: name}
 	s.tell(t, []chapter{
 		{"three replicas start", s.begins},

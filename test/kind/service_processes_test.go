@@ -45,7 +45,6 @@ type sidecarProcesses struct {
 	kube      kubernetes.Interface
 	namespace string
 	template  corev1.PodTemplateSpec
-	binary    string
 	redis     string
 	made      int
 	running   map[string]*sidecar
@@ -71,7 +70,7 @@ func (p *sidecarProcesses) start(ctx context.Context) error {
 }
 
 // prepare starts what must run before the Pods.
-func (p *sidecarProcesses) prepare(ctx context.Context) (err error) {
+func (p *sidecarProcesses) prepare(ctx context.Context) error {
 	manager := exec.Command(filepath.Join(os.Getenv("KUBEBUILDER_ASSETS"), "kube-controller-manager"), "--kubeconfig", shared.api.Path,
 		"--controllers=endpointslice-controller", "--leader-elect=false", "--secure-port=0")
 	controller, err := testprocess.Start(manager)
@@ -79,9 +78,6 @@ func (p *sidecarProcesses) prepare(ctx context.Context) (err error) {
 		return err
 	}
 	p.t.Cleanup(controller.Kill)
-	if p.binary, err = command.Build(p.t.TempDir()); err != nil {
-		return err
-	}
 	p.redis = redistest.Start(p.t).Addr()
 
 	ns, err := p.kube.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "service-"}}, metav1.CreateOptions{})
@@ -128,7 +124,7 @@ func (p *sidecarProcesses) add(ctx context.Context) error {
 
 func (p *sidecarProcesses) run(pod string) {
 	s := new(sidecar)
-	s.Process, s.url = command.Serve(p.t, p.binary,
+	s.Process, s.url = command.Serve(p.t, shared.redlock,
 		[]string{"KUBECONFIG=" + shared.api.Path, "POD_NAME=" + pod, "POD_NAMESPACE=" + p.namespace},
 		"sidecar", "reports", "--redis="+p.redis, "--identity="+pod, "--label-pod=leader-of")
 	p.running[pod] = s

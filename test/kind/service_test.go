@@ -33,6 +33,7 @@ type sidecarSite interface {
 // TestServiceSelectsOnlyTheLeader follows the endpoints of the Service of examples/sidecar, which the cluster's controller
 // creates, while its leader is deleted and killed.
 func TestServiceSelectsOnlyTheLeader(t *testing.T) {
+	sideBySide(t)
 	s := &service{sidecarSite: newSidecarSite(t)}
 	feature := features.New("service").
 		Assess("three Pods start", s.step(s.begins)).
