@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"sync"
 	"testing"
 	"time"
 
@@ -15,6 +14,8 @@ import (
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/e2e-framework/pkg/env"
 	"sigs.k8s.io/e2e-framework/pkg/envconf"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/table"
 )
 
 // manifests is the folder with one rendered file for each deployment. If it is empty, the replicas are processes.
@@ -39,7 +40,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "kind:", err)
 		code = 1
 	}
-	figures.print()
+	figures.Print()
 	os.Exit(code)
 }
 
@@ -58,21 +59,10 @@ func newSite(t *testing.T, name string, servers int) site {
 }
 
 // figures are the measured times.
-var figures table
+var figures times
 
-type table struct {
-	mu   sync.Mutex
-	rows []string
-}
+type times struct{ table.Table }
 
-func (t *table) add(name, what string, d time.Duration) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.rows = append(t.rows, fmt.Sprintf("| %-8s | %-86s | %9.1f ms |", name, what, float64(d.Microseconds())/1000))
-}
-
-func (t *table) print() {
-	for _, row := range t.rows {
-		fmt.Println(row)
-	}
+func (t *times) add(name, what string, d time.Duration) {
+	t.Add(fmt.Sprintf("| %-8s | %-86s | %9.1f ms |", name, what, float64(d.Microseconds())/1000))
 }

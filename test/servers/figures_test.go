@@ -5,39 +5,20 @@ package servers
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
-	"sync"
 	"time"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/table"
 )
 
 // figures are printed when all tests are over.
-var figures table
+var figures table.Table
 
-type table struct {
-	mu   sync.Mutex
-	rows []string
-}
-
-func (t *table) add(row string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.rows = append(t.rows, row)
-}
-
-func (t *table) print(w io.Writer) {
-	if len(t.rows) == 0 {
-		return
-	}
-	slices.Sort(t.rows)
-	fmt.Fprintln(w, "| what fails, on "+serverVersion()+" | candidates | lease/renew/retry | terms | epochs | two leaders | without a leader | back after the server | next handover |")
-	fmt.Fprintln(w, "|---|---|---|---|---|---|---|---|---|")
-	for _, r := range t.rows {
-		fmt.Fprintln(w, r)
-	}
+func printFigures() {
+	figures.Print("| what fails, on "+serverVersion()+" | candidates | lease/renew/retry | terms | epochs | two leaders | without a leader | back after the server | next handover |",
+		"|---|---|---|---|---|---|---|---|---|")
 }
 
 // row describes the effect of a failure so far, in all columns but the last.
@@ -52,7 +33,7 @@ func (c *contest) record(row string, handover time.Duration) {
 	c.t.Helper()
 	row += " " + inMilliseconds(handover) + " |"
 	c.t.Log(row)
-	figures.add(row)
+	figures.Add(row)
 }
 
 // ledAfter returns the time from back until there was a leader: 0 if there was one at that moment, -1 if there was none later.

@@ -41,6 +41,6 @@ func TestMain(m *testing.M) {
 		_, _ = os.Stderr.WriteString("servers: " + err.Error() + "\n")
 		code = 1
 	}
-	figures.print(os.Stdout)
+	printFigures()
 	os.Exit(code)
 }
