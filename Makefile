@@ -128,7 +128,7 @@ mutants: redis-server ## break the library in one place at a time, and check tha
 
 .PHONY: chaos
 chaos: redis-server c-compiler ## kill, freeze, throttle and disconnect real processes, with clocks that jump, also on Cluster and Sentinel (PLANS=8, or SEED=n); Linux
-	$(GO) test -tags chaos -race -vet=off ./test/chaos -count=1 -timeout $(LONG) $(if $(SEED),-seed $(SEED) -v,-seeds $(PLANS)) $(TESTFLAGS)
+	$(GO) test -tags chaos -race -vet=off ./test/chaos -count=1 -parallel 4 -timeout $(LONG) $(if $(SEED),-seed $(SEED) -v,-seeds $(PLANS)) $(TESTFLAGS)
 
 .PHONY: test-servers
 test-servers: redis-server c-compiler ## leases and elections on Redis 8, Valkey 8 and Kvrocks; over TLS, on Cluster and Sentinel while they fail over, with unusual clients

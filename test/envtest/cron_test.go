@@ -15,9 +15,10 @@ import (
 // shortLease lets a tick be taken over before the next one is due.
 const shortLease = "--lease-duration=4s"
 
-// The test judges times, so it runs alone.
+// The test judges times, so hack/test-envtest.sh runs it only beside TestGracefulHandover.
 func TestCronControllerCompletesEachDueTickOnce(t *testing.T) {
 	c := newCronCluster(t)
+	t.Parallel() // not before: the compiler would disturb the other test
 	for range 3 {
 		c.start()
 	}
