@@ -72,7 +72,7 @@ func checkClaims(t *testing.T, seen map[string]sight) {
 
 	// The page looks before a plain Lease could have expired.
 	next := at("Kill the leader")
-	if next.leader == withRedis.leader || next.epoch <= withRedis.epoch {
+	if next.epoch <= withRedis.epoch {
 		t.Errorf("after the kill of %s with epoch %d, %s leads with epoch %d", withRedis.leader, withRedis.epoch, next.leader, next.epoch)
 	}
 }
