@@ -6,7 +6,7 @@ cd "$(dirname "$0")/.."
 follow=("${GO:-go}" test -tags tutorial -vet=off -count=1 -timeout 40m "$@" ./test/tutorial)
 
 if ! docker pull -q redis:8 >/dev/null 2>&1; then
-	exec hack/kind/offline.sh --tutorial "${follow[@]}"
+	exec hack/kind/offline.sh --tutorial "${follow[@]}" 2>&1 # kind reports its progress as errors
 fi
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
