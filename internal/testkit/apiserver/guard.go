@@ -15,7 +15,7 @@ import (
 // these processes.
 func guard(dir, assets string) (release func(), err error) {
 	if assets == "" {
-		return nil, fmt.Errorf("KUBEBUILDER_ASSETS names no folder: run make test-envtest or make test-kind-processes, which build the binaries")
+		return nil, fmt.Errorf("KUBEBUILDER_ASSETS names no folder: run make test-envtest or make test-kind-processes, which provide the binaries")
 	}
 	pids := filepath.Join(dir, "pids")
 	if err := os.Mkdir(pids, 0o700); err != nil {
