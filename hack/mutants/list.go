@@ -84,8 +84,8 @@ var mutants = append([]mutant{
 
 	// Exclusion: servers that restart empty.
 	{"the restart guard trusts a clock that was set forward", "redlock.TestGuardDoesNotTrustTheClockOfARestartedServer", "redlock/guard.go", []string{
-		"since(run); seen {",
-		"since(run); seen && false {"}},
+		"since(info.Server().RunID); seen {",
+		"since(info.Server().RunID); seen && false {"}},
 	{"the restart guard is not asked when a renewal gives a node the lease", "redlock.TestRenewalOfANodeThatWasGivenTheLeaseIsGuarded", "redlock/renew_attempt.go", []string{
 		"	if yes && l.m.cfg.RestartGuard && !a.t.lease.hasPassedGuard(c.Node) {",
 		"	if false {"}},

@@ -61,8 +61,8 @@ var orLeaseMutants = []mutant{
 		"if left > 0 and is_proof == '1' then return report(node, left, left, timer) end\n",
 		""}},
 	{"a copy ends the lock delay that it has skipped", "resourcelock.TestOrLeaseLeavesTheLockDelayThatItsCopyHasSkipped", "redlock/hook.go", []string{
-		"r.KeepsTimer = r.Copy != nil",
-		"r.KeepsTimer = false && r.Copy != nil"}},
+		"r.KeepsTimer = !r.Copy.IsProof",
+		"r.KeepsTimer = false && !r.Copy.IsProof"}},
 	{"a leader of an earlier release needs no proof", "resourcelock.TestOrLeaseNeedsRedisAfterATermThatBeganWithBothStores", "internal/kubelease/format.go", []string{
 		"l.NeedsRedis = note.Epoch != Epoch(object)",
 		"l.NeedsRedis = false"}},
