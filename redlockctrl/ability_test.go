@@ -7,10 +7,16 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"reflect"
 	"strings"
+	"sync"
 	"testing"
 
 	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
+
+	"github.com/ndyakov/go-redlock/connect"
+	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
 // answering returns a cluster behind a path, as with a proxy, whose /livez has this status.
@@ -25,15 +31,66 @@ func answering(t *testing.T, status int) *rest.Config {
 func TestReplicaCanWorkIfTheAPIServerAnswersAndItsOwnCheckPasses(t *testing.T) {
 	errOwn := errors.New("no database")
 	for status, want := range map[int]bool{200: true, 403: true, 429: true, 401: false, 500: false, 503: false} {
-		mgr, err := Config{}.NewManager(answering(t, status), options())
+		mgr := new(Manager)
+		o := options()
+		if err := complete(&o); err != nil {
+			t.Fatal(err)
+		}
+		monitor, cluster, err := mgr.monitorAPIServer(Config{}, answering(t, status), o, nil, o.Logger)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := mgr.canWork(nil)(t.Context()); (err == nil) != want {
+		if mgr.Manager, err = manager.New(cluster, o); err != nil {
+			t.Fatal(err)
+		}
+		var running sync.WaitGroup
+		running.Go(func() { _ = monitor.Run(t.Context(), func() bool { return false }) })
+		t.Cleanup(running.Wait)
+
+		if err := canWork(monitor, nil)(t.Context()); (err == nil) != want {
 			t.Errorf("after status %d the check returns %v", status, err)
 		}
-		if err := mgr.canWork(func(context.Context) error { return errOwn })(t.Context()); err == nil || errors.Is(err, errOwn) != want {
+		if err := canWork(monitor, func(context.Context) error { return errOwn })(t.Context()); err == nil || errors.Is(err, errOwn) != want {
 			t.Errorf("after status %d and a failure of the user's check it returns %v", status, err)
+		}
+	}
+}
+
+func TestOnlyACopyOfTheRestConfigWaitsForTheAPIServer(t *testing.T) {
+	redis := connect.Config{Addresses: []string{redistest.Start(t).Addr()}}
+	for name, c := range map[string]struct {
+		config Config
+		waits  bool
+	}{
+		"OrLease":            {Config{Redis: redis, OrLease: true}, true},
+		"Redis alone":        {Config{Redis: redis}, true},
+		"no address":         {Config{OrLease: true}, false},
+		"NoWaitForAPIServer": {Config{Redis: redis, OrLease: true, NoWaitForAPIServer: true}, false},
+	} {
+		cluster := answering(t, http.StatusOK)
+		given := *cluster
+		mgr, err := c.config.NewManager(cluster, options())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if mgr.Redis != nil {
+			defer mgr.Redis.Close()
+		}
+		if waits := mgr.GetConfig().WrapTransport != nil; waits != c.waits || !reflect.DeepEqual(*cluster, given) {
+			t.Errorf("%s: requests wait: %t, and the user's Config is %+v", name, waits, cluster)
+		}
+	}
+}
+
+func TestLeaseSpeaksForTheControllersOnlyOnTheirServerAndAsTheirUser(t *testing.T) {
+	for election, want := range map[*rest.Config]bool{
+		nil:                                    true,
+		{Host: "a", BearerToken: "t", QPS: 50}: true,
+		{Host: "b", BearerToken: "t"}:          false,
+		{Host: "a", BearerToken: "u"}:          false,
+	} {
+		if got := isSameAccess(&rest.Config{Host: "a", BearerToken: "t"}, election); got != want {
+			t.Errorf("%v: got %t", election, got)
 		}
 	}
 }

@@ -64,6 +64,20 @@ type Config struct {
 	// LeaseDurations, which is two minutes. It has no flag. See docs/operators.md#the-price.
 	MaxAPIOutage time.Duration
 
+	// NoWaitForAPIServer lets every request fail at once during an outage of the API server. Informers and work queues then back off,
+	// and the leader may see no change for a minute after the outage.
+	//
+	// By default, a request that fails in an outage waits for its end. That holds for the manager's clients, and for those made from
+	// its GetConfig.
+	//   - The lists and watches of informers wait until the server is ready again, and are then repeated.
+	//   - A request with the context of a leader's Reconcile or Runnable waits for one LeaseDuration at most. A write is repeated only
+	//     if it had found no connection, and only within its term. Any other write returns its error after the wait.
+	//   - No request waits beyond its deadline, before the caches are filled, or while the manager stops. Nor does one with the context
+	//     of an HTTP handler, such as a webhook or a probe.
+	//
+	// With AndLease no request waits. The field has no flag.
+	NoWaitForAPIServer bool
+
 	// AndLease makes the leader need both its Kubernetes Lease and Redis. Such a leader excludes replicas that use only one of them, so
 	// this is the middle step of the rolling updates from a Lease to Redis alone, and back. Do not stay in it, because an outage of
 	// either Redis or the API server ends the term.

@@ -2,7 +2,6 @@ package redlockctrl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -32,9 +31,6 @@ type events struct {
 }
 
 func newEvents(cluster *rest.Config, logger logr.Logger) (*events, error) {
-	if cluster == nil {
-		return nil, errors.New("the rest.Config is nil: give that of the cluster")
-	}
 	api, err := corev1client.NewForConfig(cluster)
 	return &events{api: api, logger: logger, queue: make(chan *corev1.Event, eventsPerTerm)}, err
 }

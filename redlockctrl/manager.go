@@ -16,6 +16,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/internal/electorhook"
+	"github.com/ndyakov/go-redlock/internal/kubeapi"
 	"github.com/ndyakov/go-redlock/internal/leadermetrics"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -33,13 +34,13 @@ type Manager struct {
 	// address of Redis.
 	Lock *resourcelock.Lock
 
-	ready       *readiness
-	events      *events
-	label       *leaderLabel            // nil without Config.Label, or outside of a Pod
-	isAPISilent chan struct{}           // see closeSilentConnections
-	collectors  [2]prometheus.Collector // no slice: a Manager has always been comparable
-	hasStarted  atomic.Bool
-	saysPlain   sync.Once // that FencedClient has no epochs
+	elector    electorhook.Lock
+	ready      *readiness
+	events     *events
+	label      *leaderLabel            // nil without Config.Label, or outside of a Pod
+	collectors [2]prometheus.Collector // no slice: a Manager has always been comparable
+	hasStarted atomic.Bool
+	saysPlain  sync.Once // that FencedClient has no epochs
 }
 
 // NewManager replaces ctrl.NewManager. It reads the environment variables, and logs which kind of election it uses. Without an address
@@ -74,15 +75,20 @@ type Manager struct {
 // Readiness does not wait for the cache, because the cache may need your conversion webhook, which gets requests only when its Pod is
 // ready. For the same reason, readiness waits for an answer of [Config.FenceFloor] only in a manager without webhooks.
 //
-// # The check of the API server
+// # Outages of the API server
 //
-// Every RetryPeriod, each replica asks the API server for /livez, over the connection that its controllers use. The request needs no
-// rights. It fails without an answer, with a status of 500 or more, and with 401, which means that the replica's credentials are
-// refused. After [Config.FailureThreshold] failures in a row the replica cannot work, and a leader makes way for one that can.
+// The manager judges the API server by the answers to its requests for the Lease. It asks /livez every RetryPeriod instead if it has no
+// Lease, or if LeaderElectionConfig names another server or user. A slow answer counts as an answer.
 //
-// An API server can hang on its open connections, while a new connection would reach another server. So the manager closes a
-// connection on which a request for /livez or for the Lease has had no answer for two thirds of the LeaseDuration. Its clients then
-// connect again.
+//   - While the server fails, the failed requests of informers and reconcilers wait for its return: see [Config.NoWaitForAPIServer].
+//   - A leader that alone has lost the server makes way for another replica.
+//   - If a connection serves no request for two thirds of the LeaseDuration, the manager closes it, and its clients connect again.
+//   - If the server refuses the leader's credentials for that long, after it has accepted them before, Start returns
+//     [election.ErrLost]. The next process reads the credentials again.
+//   - If the Lease goes back to an earlier version, etcd was restored, and the caches are wrong. Start then returns an error in the
+//     leader, and in each follower that has an informer.
+//
+// The manager works with a copy of cluster, which GetConfig returns. The requests for the Lease ignore its rate limit.
 //
 // # Metrics, events and logs
 //
@@ -145,6 +151,9 @@ func (m *Manager) buildManager(c Config, cluster *rest.Config, o manager.Options
 }
 
 func (m *Manager) buildOnRedis(c Config, cluster *rest.Config, o manager.Options, logger logr.Logger) (err error) {
+	if cluster == nil {
+		return errors.New("the rest.Config is nil: give that of the cluster")
+	}
 	if err := complete(&o); err != nil {
 		return err
 	}
@@ -158,22 +167,29 @@ func (m *Manager) buildOnRedis(c Config, cluster *rest.Config, o manager.Options
 	if m.events, err = newEvents(cmp.Or(o.LeaderElectionConfig, cluster), logger); err != nil {
 		return err
 	}
-	m.isAPISilent = make(chan struct{})
 	lock := m.lockConfig(c, o, logger)
 	switch {
 	case c.OrLease:
-		lock.OrLease, err = leaseOf(cluster, o)
+		lock.OrLease, err = m.leaseOf(cluster, o)
 	case c.AndLease:
-		lock.AndLease, err = leaseOf(cluster, o)
+		lock.AndLease, err = m.leaseOf(cluster, o)
 	}
 	if err != nil {
 		return err
+	}
+	var monitor *kubeapi.Monitor
+	if !c.AndLease { // With AndLease, an outage of the API server ends the process.
+		if monitor, cluster, err = m.monitorAPIServer(c, cluster, o, lock.OrLease, logger); err != nil {
+			return err
+		}
+		lock.CanWork = canWork(monitor, c.CanWork)
 	}
 	if m.Lock, err = resourcelock.New(lock); err != nil {
 		return err
 	}
 	m.ready = &readiness{lock: lock, probeStores: m.Lock.Probe}
-	o.LeaderElectionResourceLockInterface, o.BaseContext = electorhook.ForManager(m.Lock), baseContext(m.Lock, o.BaseContext)
+	m.elector = electorhook.ForManager(m.Lock)
+	o.LeaderElectionResourceLockInterface, o.BaseContext = m.elector, baseContext(m.Lock, o.BaseContext)
 	if m.Manager, err = manager.New(cluster, o); err != nil {
 		return err
 	}
@@ -181,6 +197,9 @@ func (m *Manager) buildOnRedis(c Config, cluster *rest.Config, o manager.Options
 		"volatile", c.Redis.Manager.Volatile, "orLease", c.OrLease, "andLease", c.AndLease, "priority", lock.Priority)
 	if c.StopTimeout > 0 {
 		err = m.AddHealthzCheck(checkName, m.Lock.Check)
+	}
+	if monitor != nil {
+		err = errors.Join(err, m.Add(apiMonitor{monitor, m.Lock}))
 	}
 	last := predecessor{lock: lock, released: leadermetrics.NewReleasedEpoch(m.Lock.Describe())}
 	m.collectors = [...]prometheus.Collector{m.Lock.Collector(), last.released}
@@ -197,7 +216,7 @@ func (m *Manager) lockConfig(c Config, o manager.Options, logger logr.Logger) re
 	}
 	switch {
 	case !c.AndLease:
-		lock.Priority, lock.CanWork = c.Priority, m.canWork(c.CanWork)
+		lock.Priority = c.Priority
 	case c.Priority != 0 || c.CanWork != nil: // replicas with only a Lease would not wait for a better one
 		logger.Info("Ignoring Priority and CanWork while the Kubernetes Lease is held as well", "priority", c.Priority)
 	}

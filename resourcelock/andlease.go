@@ -141,7 +141,7 @@ func (t *andLeaseTerm) Extend(ctx context.Context, ttl time.Duration) error {
 	renewal.Go(func() { leaseErr = t.renewLease(ctx) })
 	redisErr := t.Lease.Extend(ctx, ttl)
 	renewal.Wait()
-	if errors.Is(leaseErr, kubelease.ErrTaken) {
+	if kubelease.EndsTerm(leaseErr) {
 		return fmt.Errorf("%w: %w", ErrSteppedDown, leaseErr)
 	}
 	return errors.Join(leaseErr, redisErr)

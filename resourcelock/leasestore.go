@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/kubeapi"
 	"github.com/ndyakov/go-redlock/internal/kubelease"
 	"github.com/ndyakov/go-redlock/internal/pair"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -62,11 +62,16 @@ func newLeaseStore(l *Lock, field string, lease *Lease) (*leaseStore, error) {
 	}
 	client := kubelease.New(kubelease.Config{
 		Client: lease.Client, Namespace: l.cfg.Namespace, Name: cmp.Or(lease.Name, l.cfg.Name), Identity: l.cfg.Identity, Labels: lease.Labels,
+		Durations: l.durations, Log: l.info,
 	})
 	l.eventSubject = client.Latest
 	s := &leaseStore{Lock: l, client: client, turn: make(chan struct{}, 1), notedAt: time.Now()}
 	s.leader.HolderIdentity = candidate.UnknownHolder
 	return s, nil
+}
+
+func (l *Lock) durations() kubeapi.Durations {
+	return kubeapi.Durations{LeaseDuration: l.longestWait(), RetryPeriod: l.retryPeriod}
 }
 
 func (s *leaseStore) awaitTurn(ctx context.Context) (leave func(), _ error) {
@@ -144,7 +149,7 @@ func (s *leaseStore) readLease(ctx context.Context) error {
 		object, err = s.client.Read(ctx, s.longestWait())
 	}
 	if err == nil {
-		object = s.endCrashedTerm(ctx, object)
+		object = s.releaseIfCrashed(ctx, object)
 	}
 	s.passTime()
 	if err != nil {
@@ -153,26 +158,6 @@ func (s *leaseStore) readLease(ctx context.Context) error {
 	}
 	s.noteLease(object)
 	return nil
-}
-
-// endCrashedTerm releases the Lease if an earlier instance of this container holds it. It returns the Lease as it is then.
-func (s *leaseStore) endCrashedTerm(ctx context.Context, object *coordinationv1.Lease) *coordinationv1.Lease {
-	if object == nil || kubelease.Holder(object) == "" {
-		return object
-	}
-	dead := metadataOf(object)
-	dead.Instance, dead.LeaseDurationSeconds = kubelease.Instance(object), int(math.Ceil(s.longestWait().Seconds()))
-	if !s.candidate.HasProofAgainst(dead) {
-		return object
-	}
-	s.candidate.NoteCrash(dead)
-	released, err := s.client.ReleaseFor(ctx, object, s.longestWait())
-	if err != nil { // the next read tries again
-		s.info("The Kubernetes Lease of the crashed leader could not be released", "reason", err.Error())
-		return object
-	}
-	s.leader, s.crashEndedAt = candidate.Holder{Metadata: metadataOf(object)}, time.Now()
-	return released
 }
 
 func metadataOf(object *coordinationv1.Lease) candidate.Metadata {

@@ -9,7 +9,7 @@ import (
 )
 
 func init() {
-	electorhook.ForManager = func(lock rl.Interface) rl.Interface {
+	electorhook.ForManager = func(lock rl.Interface) electorhook.Lock {
 		l := lock.(*Lock)
 		l.hasManagerLock = true
 		return managerLock{l}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kubelease"
@@ -53,6 +55,9 @@ func (s *orLeaseStore) follow(ctx context.Context) (mayTake bool, again time.Dur
 	inRedis, cancel := context.WithTimeout(ctx, s.redisTimeout())
 	defer cancel()
 	s.sight(inRedis)
+	if s.follower.Next() == pair.Write {
+		s.tryWrite(ctx)
+	}
 	switch s.follower.Next() {
 	case pair.Prove:
 		s.prove(ctx)
@@ -136,7 +141,9 @@ func (s *orLeaseStore) sight(ctx context.Context) {
 	if shown != pair.HasLeader { // the ranks of another cluster are not ours to compare
 		sighting.Holder = candidate.Holder{}
 	}
-	s.candidate.Challenge(ctx, sighting, s.longestWait())
+	if s.follower.Unchanged < 2*s.retryPeriod { // Only a pair.Trial may depose a leader that does not renew the Lease.
+		s.candidate.Challenge(ctx, sighting, s.longestWait())
+	}
 }
 
 // markOf returns how a mark names a server. It has the election too, whose name in Redis may change in a rollout.
@@ -162,13 +169,34 @@ func (s *orLeaseStore) prove(ctx context.Context) {
 	}
 }
 
-// askToStepDown asks only if this candidate could write the Lease: an admission webhook may refuse the writes of all.
+// tryWrite makes a write of a pair.Trial.
+func (s *orLeaseStore) tryWrite(ctx context.Context) {
+	isLeaving := s.sighting.Requested || s.sighting.TTL < s.sighting.LeaseDuration()/2
+	if isLeaving { // A slow write would only delay the next term.
+		return
+	}
+	if s.object == nil { // Others would take a Lease that a trial has created for a free one, so a dry run must do.
+		s.follower.RecordWrite(s.client.DryRun(ctx, nil, s.longestWait()) == nil, 0)
+		return
+	}
+	begin := time.Now()
+	stored, err := s.client.TryWrite(ctx, s.object, s.longestWait())
+	if apierrors.IsConflict(err) { // The next read shows whether the leader or another follower has written.
+		return
+	}
+	if err == nil {
+		s.object = stored
+	}
+	s.passTime()
+	s.follower.RecordWrite(err == nil, time.Since(begin))
+}
+
 func (s *orLeaseStore) askToStepDown(ctx context.Context) {
-	if s.sighting.Requested || s.client.DryRun(ctx, s.object, s.longestWait()) != nil {
+	if s.sighting.Requested {
 		return
 	}
 	if s.cfg.Manager.RequestRelease(ctx, s.candidate.Keys.Lease) == nil { // after a failure the next read asks again
-		s.info("Asked the leader to step down: it does not renew the Kubernetes Lease", "leader", s.leader.HolderIdentity)
+		s.info("Asked the leader to step down: it does not renew the Kubernetes Lease, which this replica can write", "leader", s.leader.HolderIdentity)
 	}
 }
 

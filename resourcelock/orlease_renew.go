@@ -30,6 +30,16 @@ func (s signal) send() {
 func (t *orLeaseTerm) start() {
 	t.renewers.Go(func() { t.renewOn(t.leaseIsDue, t.renewLease) })
 	t.renewers.Go(func() { t.renewOn(t.redisIsDue, func() { t.renewRedis(callTimeout(t.term.LeaseDuration())) }) })
+	t.renewers.Go(t.monitorAPIServer)
+}
+
+// monitorAPIServer ends the term if only a new process can use the API server again.
+func (t *orLeaseTerm) monitorAPIServer() {
+	if err := t.store.client.Monitor.Lead(t.renewing, t.leaseIsDue.send); err != nil {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.lose(candidate.Loss{Reason: redlock.LossUnreachable, Why: err})
+	}
 }
 
 func (t *orLeaseTerm) renewOn(isDue signal, renew func()) {
@@ -100,7 +110,7 @@ func (t *orLeaseTerm) writeLease(apiHasAnswered bool) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
-	case errors.Is(err, kubelease.ErrTaken):
+	case kubelease.EndsTerm(err):
 		t.lose(candidate.Loss{Reason: redlock.LossGone, Why: err})
 	case err == nil && t.renewing.Err() == nil && !t.checkValidity().IsZero():
 		manager := t.store.cfg.Manager

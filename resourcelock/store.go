@@ -21,6 +21,9 @@ type store interface {
 	// acquire makes one attempt to begin a term.
 	acquire(ctx context.Context, attempt candidate.Attempt) (*term, error)
 
+	// endCrashedTerm makes one attempt to end a term of an earlier instance of this container. It does not join the election.
+	endCrashedTerm(ctx context.Context)
+
 	// probe is Lock.Probe.
 	probe(ctx context.Context) error
 }

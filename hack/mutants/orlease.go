@@ -33,8 +33,8 @@ var orLeaseMutants = []mutant{
 	{"a leader counts on its mark until the removal is confirmed", "resourcelock.TestOrLeaseGivesUpItsMarkBeforeItRemovesIt", "resourcelock/orlease_renew.go", []string{
 		"	t.setMark(t.nextMark(apiHasAnswered))\n	if t.marked != pair.NoCopy {",
 		"	next := t.nextMark(apiHasAnswered)\n	if next != pair.NoCopy {\n		t.setMark(next)",
-		"	case errors.Is(err, kubelease.ErrTaken):",
-		"	case err == nil && claim.Server == \"\":\n		t.leaseUntil = sent.Add(claim.LeaseDuration)\n		t.setMark(pair.NoCopy)\n	case errors.Is(err, kubelease.ErrTaken):"}},
+		"	case kubelease.EndsTerm(err):",
+		"	case err == nil && claim.Server == \"\":\n		t.leaseUntil = sent.Add(claim.LeaseDuration)\n		t.setMark(pair.NoCopy)\n	case kubelease.EndsTerm(err):"}},
 	{"a silent Redis is given up without the API server", "test/sim/orlease.TestLeaderStays", "internal/pair/leader.go", []string{
 		"l.RedisAnswers || keepsSilentCopy",
 		"l.RedisAnswers || keepsSilentCopy && false"}},

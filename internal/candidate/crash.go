@@ -81,7 +81,7 @@ func (c *Candidate) HeadStart() time.Duration {
 
 // read reads the lease, after it has ended a term of an earlier instance.
 func (c *Candidate) read(ctx context.Context, leaseDuration time.Duration, request wire.Request) (Sighting, error) {
-	if err := c.endCrashedTerm(ctx, leaseDuration, request.IsSecondary); err != nil {
+	if err := c.EndCrashedTerm(ctx, leaseDuration, request.IsSecondary); err != nil {
 		return Sighting{}, err
 	}
 	request.HasRank = request.HasRank && !c.isHoldingBack()
@@ -93,9 +93,9 @@ func (c *Candidate) read(ctx context.Context, leaseDuration time.Duration, reque
 	return Sighting{h, result}, err
 }
 
-// endCrashedTerm looks once for a term of an earlier instance, and ends it. It tells no rank: others would wait for that of a candidate
+// EndCrashedTerm looks once for a term of an earlier instance, and ends it. It tells no rank: others would wait for that of a candidate
 // that is about to hold back.
-func (c *Candidate) endCrashedTerm(ctx context.Context, leaseDuration time.Duration, isSecondary bool) error {
+func (c *Candidate) EndCrashedTerm(ctx context.Context, leaseDuration time.Duration, isSecondary bool) error {
 	c.mu.Lock()
 	hasLooked := c.crashes.hasLooked
 	c.mu.Unlock()

@@ -49,7 +49,7 @@ func (t *Term) FirstMetadata() string { return t.metadata.encode() }
 
 // Copy stores t in Redis, with this metadata. If IsContended is true of the error, Redis has another term.
 func (t *Term) Copy(ctx context.Context, metadata string) (*Copy, error) {
-	if err := t.candidate.endCrashedTerm(ctx, t.leaseDuration, true); err != nil { // Redis may have been away when this term began
+	if err := t.candidate.EndCrashedTerm(ctx, t.leaseDuration, true); err != nil { // Redis may have been away when this term began
 		return nil, err
 	}
 	request := wire.Request{Rank: t.rank().score(), HasRank: true, IsSecondary: true, Copy: &wire.Copy{Epoch: t.Epoch, Began: t.began}}

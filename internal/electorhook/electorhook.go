@@ -1,8 +1,20 @@
 // Package electorhook gives package redlockctrl a part of package resourcelock that is not for users.
 package electorhook
 
-import rl "k8s.io/client-go/tools/leaderelection/resourcelock"
+import (
+	"context"
+
+	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
+)
+
+// Lock is the lock of a controller-runtime manager.
+type Lock interface {
+	rl.Interface
+
+	// EndCrashedTerm uses a proof of death before the elector runs, which is only after the caches are filled.
+	EndCrashedTerm(context.Context)
+}
 
 // ForManager takes a *resourcelock.Lock, and returns the lock for the elector of a controller-runtime manager. Package resourcelock
 // sets it when the program starts.
-var ForManager func(rl.Interface) rl.Interface
+var ForManager func(rl.Interface) Lock

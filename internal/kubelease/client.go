@@ -5,7 +5,6 @@ package kubelease
 import (
 	"context"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,7 +14,7 @@ import (
 	coordinationv1client "k8s.io/client-go/kubernetes/typed/coordination/v1"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
-	"github.com/ndyakov/go-redlock/internal/kubeconn"
+	"github.com/ndyakov/go-redlock/internal/kubeapi"
 )
 
 // Config names a Lease and its candidate.
@@ -24,24 +23,53 @@ type Config struct {
 	Namespace, Name string
 	Identity        string
 	Labels          map[string]string
+
+	// Durations and Log are those of kubeapi.Config. A Client that is Monitored needs neither.
+	Durations func() kubeapi.Durations
+	Log       func(message string, keysAndValues ...any)
+}
+
+// Monitored is a client whose API server already has a Monitor in this process.
+type Monitored struct {
+	coordinationv1client.LeasesGetter
+	Monitor *kubeapi.Monitor
+}
+
+// Probe returns a read of a Lease, for kubeapi.Config.Probe.
+func Probe(client coordinationv1client.LeasesGetter, namespace, name string) func(context.Context) error {
+	return func(ctx context.Context) error {
+		_, err := client.Leases(namespace).Get(ctx, name, metav1.GetOptions{})
+		return err
+	}
 }
 
 // Client sends the requests for one Lease. It is safe for concurrent use.
 type Client struct {
+	Monitor *kubeapi.Monitor
+
 	cfg    Config
 	api    coordinationv1client.LeaseInterface
 	latest atomic.Pointer[coordinationv1.Lease]
 }
 
 // New returns a Client. It does no I/O.
-func New(cfg Config) *Client { return &Client{cfg: cfg, api: cfg.Client.Leases(cfg.Namespace)} }
+func New(cfg Config) *Client {
+	c := &Client{cfg: cfg, api: cfg.Client.Leases(cfg.Namespace)}
+	if monitored, ok := cfg.Client.(Monitored); ok {
+		c.Monitor = monitored.Monitor
+	} else {
+		probe := Probe(cfg.Client, cfg.Namespace, cfg.Name)
+		c.Monitor = kubeapi.NewMonitor(kubeapi.Config{Durations: cfg.Durations, Probe: probe, HasLease: true, Log: cfg.Log})
+	}
+	return c
+}
 
 // Latest returns the Lease of the last answer, or nil. The caller must not change it.
 func (c *Client) Latest() *coordinationv1.Lease { return c.latest.Load() }
 
 // Read returns the Lease, or nil if there is none.
 func (c *Client) Read(ctx context.Context, leaseDuration time.Duration) (*coordinationv1.Lease, error) {
-	object, err := send(ctx, leaseDuration, func(ctx context.Context) (*coordinationv1.Lease, error) {
+	object, err := c.send(ctx, kubeapi.Read, leaseDuration, func(ctx context.Context) (*coordinationv1.Lease, error) {
 		return c.api.Get(ctx, c.cfg.Name, metav1.GetOptions{})
 	})
 	switch {
@@ -50,7 +78,6 @@ func (c *Client) Read(ctx context.Context, leaseDuration time.Duration) (*coordi
 	case err != nil:
 		return nil, fmt.Errorf("reading the Kubernetes Lease: %w", err)
 	}
-	c.latest.Store(object)
 	return object, nil
 }
 
@@ -58,19 +85,28 @@ func (c *Client) Read(ctx context.Context, leaseDuration time.Duration) (*coordi
 // not exist, because that needs the rights both to update and to create.
 func (c *Client) DryRun(ctx context.Context, over *coordinationv1.Lease, leaseDuration time.Duration) error {
 	next := c.held(over, Claim{Began: time.Now(), LeaseDuration: leaseDuration})
-	_, err := send(ctx, leaseDuration, func(ctx context.Context) (*coordinationv1.Lease, error) {
-		return c.api.Update(ctx, next.DeepCopy(), metav1.UpdateOptions{DryRun: []string{metav1.DryRunAll}})
-	})
+	ctx, cancel := context.WithTimeout(ctx, leaseDuration*2/3)
+	defer cancel()
+	_, err := c.api.Update(ctx, next, metav1.UpdateOptions{DryRun: []string{metav1.DryRunAll}})
 	if err != nil {
 		return fmt.Errorf("updating the Kubernetes Lease in a dry run: %w", err)
 	}
 	return nil
 }
 
+// TryWrite shows that this candidate can write, and returns the stored Lease. It changes only TrialAnnotation, which no candidate reads.
+func (c *Client) TryWrite(ctx context.Context, over *coordinationv1.Lease, leaseDuration time.Duration) (*coordinationv1.Lease, error) {
+	next := over.DeepCopy()
+	// The version makes each value new. A write that changes nothing would not reach etcd.
+	metav1.SetMetaDataAnnotation(&next.ObjectMeta, TrialAnnotation, over.ResourceVersion+" "+c.cfg.Identity)
+	stored, _, err := c.write(ctx, next, leaseDuration)
+	return stored, err
+}
+
 // write returns the stored Lease, and the moment before the request was sent.
 func (c *Client) write(ctx context.Context, next *coordinationv1.Lease, leaseDuration time.Duration) (*coordinationv1.Lease, boottime.Instant, error) {
 	sent := boottime.Now()
-	object, err := send(ctx, leaseDuration, func(ctx context.Context) (*coordinationv1.Lease, error) {
+	object, err := c.send(ctx, kubeapi.Write, leaseDuration, func(ctx context.Context) (*coordinationv1.Lease, error) {
 		if next.ResourceVersion == "" {
 			return c.api.Create(ctx, next.DeepCopy(), metav1.CreateOptions{})
 		}
@@ -79,37 +115,5 @@ func (c *Client) write(ctx context.Context, next *coordinationv1.Lease, leaseDur
 	if err != nil {
 		return nil, sent, fmt.Errorf("writing the Kubernetes Lease: %w", err)
 	}
-	c.latest.Store(object)
 	return object, sent, nil
-}
-
-// send sends a request, and once more if it has no answer after a third of the LeaseDuration. The first answer counts. So a lost
-// request costs no more time than with client-go, and a slow answer is not thrown away.
-func send(ctx context.Context, leaseDuration time.Duration, request func(context.Context) (*coordinationv1.Lease, error)) (*coordinationv1.Lease, error) {
-	type answer struct {
-		object *coordinationv1.Lease
-		err    error
-	}
-	var requests sync.WaitGroup
-	defer requests.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	answers := make(chan answer, 2)
-	ask := func() {
-		var a answer
-		a.err = kubeconn.Do(ctx, kubeconn.Patience(leaseDuration), func(ctx context.Context) (err error) {
-			a.object, err = request(ctx)
-			return err
-		})
-		answers <- a
-	}
-	requests.Go(ask)
-	var first answer
-	select {
-	case first = <-answers:
-	case <-time.After(leaseDuration / 3):
-		requests.Go(ask)
-		first = <-answers
-	}
-	return first.object, first.err
 }

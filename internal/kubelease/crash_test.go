@@ -7,10 +7,15 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/kubeapi"
 	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
 )
 
 var instance = candidate.Instance{Pod: "uid", Container: "manager", ID: "1", Crashes: 2}
+
+func durations() kubeapi.Durations {
+	return kubeapi.Durations{LeaseDuration: time.Minute, RetryPeriod: time.Second}
+}
 
 func TestInstanceCountsOnlyUntilAnotherProcessWrites(t *testing.T) {
 	c, claim := &Client{cfg: Config{Identity: "a"}}, Claim{Began: time.Now(), LeaseDuration: time.Second, Instance: instance}
@@ -30,7 +35,7 @@ func TestInstanceCountsOnlyUntilAnotherProcessWrites(t *testing.T) {
 func TestLeaseOfACrashedLeaderIsReleasedAsItsHolderWouldHave(t *testing.T) {
 	for _, isOrLease := range []bool{true, false} {
 		var server leaseserver.Server
-		c := New(Config{Client: &leaseserver.Client{Server: &server}, Namespace: "default", Name: "web", Identity: "a"})
+		c := New(Config{Client: &leaseserver.Client{Server: &server}, Namespace: "default", Name: "web", Identity: "a", Durations: durations})
 		claim := Claim{Began: time.Now(), Epoch: 7, LeaseDuration: time.Minute, Instance: instance, IsOrLease: isOrLease, Server: "redis"}
 		holding, _, err := c.Take(t.Context(), nil, claim)
 		if err != nil {

@@ -23,6 +23,9 @@ const (
 
 	// TermAnnotation has a termNote.
 	TermAnnotation = "redlock.ndyakov.github.io/term"
+
+	// TrialAnnotation is what a follower writes to show that it can. The next write of a leader removes it.
+	TrialAnnotation = "redlock.ndyakov.github.io/trial"
 )
 
 // termNote is what a leader with OrLease adds to each write. Candidates of other kinds leave it on the Lease as it is.
@@ -114,6 +117,7 @@ func (c *Client) held(over *coordinationv1.Lease, claim Claim) *coordinationv1.L
 		next.Labels = make(map[string]string)
 	}
 	maps.Copy(next.Labels, c.cfg.Labels)
+	delete(next.Annotations, TrialAnnotation)
 	next.Spec = coordinationv1.LeaseSpec{
 		HolderIdentity:       ptr.To(c.cfg.Identity),
 		LeaseDurationSeconds: ptr.To(seconds(cmp.Or(claim.Stated, claim.LeaseDuration))),

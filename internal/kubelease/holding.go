@@ -3,24 +3,34 @@ package kubelease
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/internal/kubeapi"
 )
 
 // ErrTaken means that another candidate has taken the Lease. It may have released it since.
 var ErrTaken = errors.New("the Kubernetes Lease has gone to another holder")
 
+// EndsTerm reports whether an error of Renew is final.
+func EndsTerm(err error) bool { return errors.Is(err, ErrTaken) || errors.Is(err, kubeapi.ErrRestored) }
+
 // Holding is a Lease that this candidate has taken. Its calls take turns.
 type Holding struct {
 	client *Client
 	object chan *coordinationv1.Lease // has the Lease as it was last read or written, except during a call; nil if there is none
+
+	hasGoneBack atomic.Bool
 }
 
 // Take writes this candidate over a Lease that was read, which may be nil. It returns the moment before the write was sent.
 func (c *Client) Take(ctx context.Context, over *coordinationv1.Lease, claim Claim) (*Holding, boottime.Instant, error) {
+	if err := c.Monitor.Err(); err != nil {
+		return nil, boottime.Instant{}, err
+	}
 	object, sent, err := c.write(ctx, c.held(over, claim), claim.LeaseDuration)
 	if err != nil {
 		return nil, sent, err
@@ -31,9 +41,13 @@ func (c *Client) Take(ctx context.Context, over *coordinationv1.Lease, claim Cla
 }
 
 // Renew writes the claim. It also restores a Lease that somebody has deleted or emptied. It returns the moment before the write was
-// sent, or ErrTaken.
-func (h *Holding) Renew(ctx context.Context, claim Claim) (sent boottime.Instant, _ error) {
-	return h.change(ctx, claim, h.client.held)
+// sent.
+func (h *Holding) Renew(ctx context.Context, claim Claim) (boottime.Instant, error) {
+	sent, err := h.change(ctx, claim, h.client.held)
+	if h.hasGoneBack.Load() {
+		return sent, kubeapi.ErrRestored
+	}
+	return sent, err
 }
 
 // Release releases the Lease, unless another candidate has taken it.
@@ -63,6 +77,12 @@ func (h *Holding) change(ctx context.Context, claim Claim, next func(*coordinati
 	case <-ctx.Done():
 		return sent, ctx.Err()
 	}
+	known := object
+	observe := func(stored *coordinationv1.Lease) {
+		if object = stored; hasGoneBack(known, stored) {
+			h.hasGoneBack.Store(true)
+		}
+	}
 	for range maxWrites {
 		if h.hasLaterHolder(object, claim) {
 			return sent, ErrTaken
@@ -73,7 +93,7 @@ func (h *Holding) change(ctx context.Context, claim Claim, next func(*coordinati
 		}
 		var stored *coordinationv1.Lease
 		if stored, sent, err = h.client.write(ctx, wanted, claim.LeaseDuration); err == nil {
-			object = stored
+			observe(stored)
 		}
 		if !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) && !apierrors.IsAlreadyExists(err) {
 			return sent, err
@@ -82,7 +102,7 @@ func (h *Holding) change(ctx context.Context, claim Claim, next func(*coordinati
 		if readErr != nil {
 			return sent, readErr
 		}
-		object = stored
+		observe(stored)
 	}
 	return sent, err
 }

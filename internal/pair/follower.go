@@ -33,6 +33,7 @@ type Step uint8
 const (
 	Wait  Step = iota // read both stores again later
 	Prove             // acquire the lease in Redis and release it, which shows that the leader's copy has ended
+	Write             // write the Lease without taking it, for a Trial
 	Ask               // ask the leader through Redis to step down, because it alone cannot write the Lease
 	Take              // write the Lease over the version that was read last, which begins a term
 )
@@ -49,12 +50,17 @@ type Follower struct {
 	Redis    Redis
 	OtherFor time.Duration // for which every read has shown HasOther
 	IsProven bool          // the leader no longer lives on Redis
+
+	Trial Trial
 }
 
 // Pass lets time pass.
 func (f *Follower) Pass(d time.Duration) {
 	f.Unchanged += d
 	f.SinceRead += d
+	if f.Trial.Writes > 0 {
+		f.Trial.SinceFirst += d
+	}
 	if f.Redis == HasOther && f.Lease.Server != "" {
 		f.OtherFor += d
 	}
@@ -122,8 +128,8 @@ func (f *Follower) Next() Step {
 		return Wait
 	case f.Redis == Free:
 		return Prove
-	case f.Redis == HasLeader && f.Answered >= f.Lease.LeaseDuration:
-		return Ask
+	case f.Redis == HasLeader:
+		return f.nextInTrial()
 	default:
 		return Wait
 	}
@@ -143,8 +149,8 @@ func (f *Follower) needsProof() bool {
 
 // NextDeadline returns the time after which Next may change without news from a store, or limit if that is sooner.
 func (f *Follower) NextDeadline(limit time.Duration) time.Duration {
-	for _, wait := range []time.Duration{f.Lease.LeaseDuration, f.Lease.Duration} {
-		if left := wait - f.Unchanged; left > 0 {
+	for _, left := range []time.Duration{f.Lease.LeaseDuration - f.Unchanged, f.Lease.Duration - f.Unchanged, f.untilTrialWrite()} {
+		if left > 0 {
 			limit = min(limit, left)
 		}
 	}

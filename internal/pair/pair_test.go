@@ -43,7 +43,7 @@ func TestFollowerTakesItsNextStep(t *testing.T) {
 		"a proof does not end the wait":            {lease: marked, after: short - time.Second, proof: "s", want: Wait},
 		"another term is a proof":                  {lease: marked, after: short, redis: HasOther, server: "s", want: Take},
 		"another term elsewhere is none":           {lease: marked, after: short, redis: HasOther, server: "t", want: Wait},
-		"a leader on Redis alone is asked":         {lease: marked, after: short, redis: HasLeader, server: "s", want: Ask},
+		"a leader on Redis alone is tried":         {lease: marked, after: short, redis: HasLeader, server: "s", want: Write},
 		"an old leader may live on Redis for ever": {lease: old, after: 2 * long, want: Wait},
 		"an old leader may return to Redis":        {lease: old, after: short - time.Second, redis: Free, want: Wait},
 		"an old leader needs a proof":              {lease: old, after: short, redis: Free, want: Prove},
@@ -58,6 +58,31 @@ func TestFollowerTakesItsNextStep(t *testing.T) {
 		}
 		if got := f.Next(); got != c.want {
 			t.Errorf("%s: step %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestFollowerAsksOnlyAfterTwoWritesBetweenWhichTheLeaderHadTime(t *testing.T) {
+	var f Follower
+	f.NoteLease(marked)
+	passes := func(d time.Duration) func() { return func() { poll(&f, d, HasLeader, "s") } }
+	confirmed, refused := func() { f.RecordWrite(true, 0) }, func() { f.RecordWrite(false, 0) }
+	for i, step := range []struct {
+		do   func()
+		want Step
+	}{
+		{passes(9 * time.Second), Wait},
+		{passes(time.Second), Write},
+		{confirmed, Wait},
+		{passes(5 * time.Second), Write},
+		{refused, Write},
+		{confirmed, Wait},
+		{passes(4 * time.Second), Wait},
+		{passes(time.Second), Write},
+		{confirmed, Ask},
+	} {
+		if step.do(); f.Next() != step.want {
+			t.Fatalf("after event %d the step is %d, want %d", i, f.Next(), step.want)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/utils/ptr"
 
+	"github.com/ndyakov/go-redlock/internal/kubeapi"
 	"github.com/ndyakov/go-redlock/internal/kubelease"
 )
 
@@ -32,7 +33,10 @@ func TestLeaderRestoresItsLeaseUnlessAnotherHasHeldIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			_, namespace := newNamespace(t)
 			ctx, leases := t.Context(), kube.CoordinationV1().Leases(namespace)
-			client := kubelease.New(kubelease.Config{Client: kube.CoordinationV1(), Namespace: namespace, Name: "lost", Identity: "a"})
+			client := kubelease.New(kubelease.Config{
+				Client: kube.CoordinationV1(), Namespace: namespace, Name: "lost", Identity: "a",
+				Durations: func() kubeapi.Durations { return kubeapi.Durations{LeaseDuration: full.Lease, RetryPeriod: full.Retry} },
+			})
 			claim := kubelease.Claim{Began: time.Now(), Epoch: 7, LeaseDuration: time.Minute}
 			holding, _, err := client.Take(ctx, nil, claim)
 			checkRefused(t, err, "")

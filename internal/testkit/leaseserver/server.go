@@ -7,6 +7,7 @@ package leaseserver
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"sync"
@@ -44,6 +45,18 @@ func (s *Server) Writes() []Write {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.writes)
+}
+
+// Snapshot returns a function that brings back the Leases as they are now, as a restore of etcd with --bump-revision does.
+func (s *Server) Snapshot() (restore func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	saved := maps.Clone(s.leases)
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.leases = maps.Clone(saved)
+	}
 }
 
 // request is a Request with all that the server needs to serve it.

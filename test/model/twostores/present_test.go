@@ -21,7 +21,7 @@ func (t turn) followAsPresent() {
 		t.call("proves", prove)
 	case pair.Take:
 		t.take(f)
-	case pair.Wait, pair.Ask: // the leader may stop at any time in any case
+	case pair.Wait, pair.Write, pair.Ask: // the leader may stop at any time in any case
 	}
 	if t.fault == followerReleases && v.isHeld && v.unchanged >= leaseDuration {
 		t.release()

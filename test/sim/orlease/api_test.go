@@ -18,6 +18,9 @@ var (
 	errRefused  = errors.New("connection refused")
 	errReset    = errors.New("connection reset by peer")
 	errInternal = apierrors.NewInternalError(errors.New("etcdserver: leader changed"))
+	errNoSpace  = apierrors.NewInternalError(errors.New("etcdserver: mvcc: database space exceeded"))
+	errDenied   = apierrors.NewBadRequest("admission webhook denied the request")
+	errRevoked  = apierrors.NewUnauthorized("Unauthorized")
 )
 
 // apiClient returns the process's client of the API server of its cluster.
@@ -26,13 +29,13 @@ func (p *process) apiClient(timeout time.Duration) *leaseserver.Client {
 }
 
 // apiFate decides what happens to a request that is sent now.
-func (p *process) apiFate(leaseserver.Request) leaseserver.Fate {
+func (p *process) apiFate(r leaseserver.Request) leaseserver.Fate {
 	latency := p.w.latency(p.index, 0)
 	fate := leaseserver.Fate{RequestDelay: latency, AnswerDelay: latency}
 	if p.isDead() {
 		fate.Refusal = errRefused
 	}
-	answerHangs := false
+	answerHangs, isWrite := false, r.Verb != leaseserver.Get
 	for _, s := range p.w.strikesOn(p.index) {
 		switch s.kind {
 		case apiAway:
@@ -50,6 +53,22 @@ func (p *process) apiFate(leaseserver.Request) leaseserver.Fate {
 			fate.Loss = errReset
 		case apiAnswerHangs:
 			answerHangs = true
+		case etcdFull:
+			if isWrite && !r.DryRun {
+				fate.Refusal = errNoSpace
+			}
+		case webhookDeny:
+			if isWrite {
+				fate.Refusal = errDenied
+			}
+		case webhookHangs:
+			if isWrite {
+				fate.RequestDelay += 10020 * time.Millisecond
+			}
+		case tokenRevoked:
+			if p.runs.from < s.from {
+				fate.Refusal = errRevoked
+			}
 		}
 	}
 	if answerHangs {

@@ -16,7 +16,7 @@ func (d dice) between(low, high time.Duration) time.Duration {
 
 func pick[T kind | target](d dice, choices ...T) T { return choices[d.IntN(len(choices))] }
 
-// newPlan returns a plan with up to four faults. They begin close to each other, because the rule is hardest where they meet.
+// newPlan returns a plan with up to five faults. They begin close to each other, because the rule is hardest where they meet.
 func newPlan(seed uint64) plan {
 	d := dice{rand.New(rand.NewPCG(seed, 0))}
 	p := plan{
@@ -42,6 +42,11 @@ func newPlan(seed uint64) plan {
 	p.bare = d.oneIn(2)
 	for i := range p.pods {
 		p.pods[i].hasProof = d.oneIn(2)
+	}
+	if d.oneIn(4) {
+		f := d.linkFault(pick(d, partialKinds...), 0)
+		f.at = d.between(0, at+time.Second)
+		p.faults = append(p.faults, f)
 	}
 	return p
 }

@@ -31,6 +31,10 @@ func (w *world) execute(s strike) {
 		w.labelLease()
 	case s.kind == deleteLease:
 		w.deleteLease()
+	case s.kind == etcdRestored:
+		restore := w.api[0].Snapshot()
+		time.Sleep(s.lasts)
+		restore()
 	case s.kind.endsPod():
 		for _, p := range w.processesOf(s.pods) {
 			p.signal(s.kind, s.lasts)

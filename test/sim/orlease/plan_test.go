@@ -84,6 +84,12 @@ const (
 	apiLosesAnswer kind = "answers of the API server are lost"
 	apiAnswerHangs kind = "answers of the API server hang"
 
+	etcdFull     kind = "etcd is full"
+	webhookDeny  kind = "a webhook refuses writes"
+	webhookHangs kind = "a webhook delays writes by 10.02s"
+	tokenRevoked kind = "the token is revoked" // A process that starts later has a new one.
+	etcdRestored kind = "etcd is restored"     // The snapshot is from the start of the fault, and the restore is at its end.
+
 	nothing     kind = "nothing" // it only makes the run longer
 	label       kind = "somebody labels the Lease"
 	deleteLease kind = "somebody deletes the Lease"
@@ -100,11 +106,14 @@ const (
 )
 
 var (
-	apiKinds   = []kind{apiAway, apiEveryFifth, apiSlow, apiHangs, apiLosesAnswer, apiAnswerHangs}
-	redisKinds = []kind{redisAway, redisSilent, redisSlow, redisFlush, redisRestart, redisFailover, twoPrimaries}
+	apiKinds     = []kind{apiAway, apiEveryFifth, apiSlow, apiHangs, apiLosesAnswer, apiAnswerHangs}
+	partialKinds = []kind{etcdFull, webhookDeny, webhookHangs, tokenRevoked}
+	redisKinds   = []kind{redisAway, redisSilent, redisSlow, redisFlush, redisRestart, redisFailover, twoPrimaries}
 )
 
-func (k kind) isOfAPI() bool   { return slices.Contains(apiKinds, k) }
+func (k kind) isOfAPI() bool {
+	return slices.Contains(apiKinds, k) || slices.Contains(partialKinds, k) || k == etcdRestored
+}
 func (k kind) isOfRedis() bool { return slices.Contains(redisKinds, k) }
 func (k kind) endsPod() bool   { return k == sigterm || k == kill }
 

@@ -81,9 +81,18 @@ func TestLeaderStays(t *testing.T) {
 		plan       plan
 		leaseExits bool // the row is a win
 	}{
-		"the API server is away for a minute": {day(apiIsAway), true},
-		"the API server hangs for a minute":   {day(fault{kind: apiHangs, target: everyPod, lasts: time.Minute}), true},
-		"the API server takes 6s":             {day(slowAPI(everyPod, 6*second, time.Minute)), true},
+		"the API server is away for a minute":          {day(apiIsAway), true},
+		"the API server hangs for a minute":            {day(fault{kind: apiHangs, target: everyPod, lasts: time.Minute}), true},
+		"the API server takes 6s":                      {day(slowAPI(everyPod, 6*second, time.Minute)), true},
+		"etcd is full":                                 {day(fault{kind: etcdFull, target: everyPod, lasts: 40 * second}), true},
+		"a webhook hangs for longer than MaxAPIOutage": {day(fault{kind: webhookHangs, target: everyPod, lasts: grace + 20*second}), true},
+		"a webhook refuses writes, and those of the leader for 2s longer": {
+			day(fault{kind: webhookDeny, target: followers, lasts: 40 * second}, fault{kind: webhookDeny, target: leader, lasts: 42500 * time.Millisecond}), true},
+		"etcd is full, except for moments in which only the follower writes": {
+			day(fault{kind: etcdFull, target: leader, lasts: 58 * second},
+				fault{kind: etcdFull, target: followers, lasts: 18 * second, repeats: 2, pause: 3 * second}), true},
+		"the API server refuses the token for 6s": {day(fault{kind: tokenRevoked, target: everyPod, lasts: 6 * second}), false},
+		"only the leader's requests take 2.2s":    {day(slowAPI(leader, 2200*time.Millisecond, 25*second)), false},
 		"Redis has a hiccup while the API server is away": {
 			day(apiIsAway, fault{kind: redisAway, target: everyPod, at: 25 * second, lasts: 5 * second}), true},
 		"the API server takes 3s, and somebody labels the Lease": {
@@ -137,6 +146,27 @@ func TestOutageOfTheAPIServerEndsTheTermAfterTheGrace(t *testing.T) {
 		return unless(survived > grace-renewDeadline && survived <= grace && errors.Is(term.cause, election.ErrLost),
 			"the term has not ended with ErrLost shortly before the end of the grace")
 	})
+}
+
+func TestLeaderThatCannotWorkIsReplaced(t *testing.T) {
+	isAlone := func(p *plan) { p.pods = p.pods[:1] }
+	for name, row := range map[string]struct {
+		plan   plan
+		within time.Duration
+	}{
+		"it alone is refused":       {day(fault{kind: apiAway, target: leader, lasts: 30 * second}), 20 * second},
+		"it alone gets no answer":   {day(fault{kind: apiHangs, target: leader, lasts: 30 * second}), 20 * second},
+		"it alone may not write":    {day(fault{kind: webhookDeny, target: leader, lasts: 30 * second}), 20 * second},
+		"its token is revoked":      {day(fault{kind: tokenRevoked, target: leader, lasts: 40 * second}).with(isAlone), 31 * second},
+		"etcd is restored after 5s": {day(fault{kind: etcdRestored, target: everyPod, lasts: 5 * second}), 8 * second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			forEachPhase(t, row.plan, func(h *history) string {
+				isReplaced := len(h.terms) == 2 && h.terms[1].works.from-h.strikes[0].from <= row.within
+				return unless(isReplaced, "no second term has begun within "+row.within.String())
+			})
+		})
+	}
 }
 
 func TestSIGTERMHandsOverWithinATenthOfASecond(t *testing.T) {

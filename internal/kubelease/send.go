@@ -1,0 +1,73 @@
+package kubelease
+
+import (
+	"context"
+	"strconv"
+	"sync"
+	"time"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+
+	"github.com/ndyakov/go-redlock/internal/kubeapi"
+)
+
+// maxSends is how often a request is sent within a LeaseDuration if it gets no answer.
+const maxSends = 3
+
+// send sends a request, and again after each third of the LeaseDuration without an answer. The first result counts. So a lost request
+// costs no more time than with client-go, and a slow answer is not thrown away.
+func (c *Client) send(ctx context.Context, kind kubeapi.Kind, leaseDuration time.Duration,
+	request func(context.Context) (*coordinationv1.Lease, error)) (*coordinationv1.Lease, error) {
+	type result struct {
+		object *coordinationv1.Lease
+		err    error
+	}
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	known, results := c.Latest(), make(chan result, maxSends)
+	for sends := 1; ; sends++ {
+		requests.Go(func() {
+			var r result
+			r.err = c.Monitor.Do(ctx, kind, func(ctx context.Context) (err error) {
+				r.object, err = request(ctx)
+				return err
+			})
+			results <- r
+		})
+		var again <-chan time.Time
+		if sends < maxSends {
+			again = time.After(leaseDuration / maxSends)
+		}
+		select {
+		case <-again:
+		case r := <-results:
+			if r.err == nil {
+				c.observe(known, r.object)
+			}
+			return r.object, r.err
+		}
+	}
+}
+
+// observe records an answer. known is the latest Lease from before its request was sent.
+func (c *Client) observe(known, object *coordinationv1.Lease) {
+	if hasGoneBack(known, object) {
+		c.Monitor.RecordRestore()
+	}
+	c.latest.Store(object)
+}
+
+// hasGoneBack reports whether a later answer shows an earlier state of etcd. Either Lease may be nil.
+//
+// A resource version is a revision of etcd, so it grows even if the Lease is created again. An API server with other versions shows
+// no restore.
+func hasGoneBack(before, after *coordinationv1.Lease) bool {
+	if before == nil || after == nil {
+		return false
+	}
+	was, wasErr := strconv.ParseUint(before.ResourceVersion, 10, 64)
+	is, isErr := strconv.ParseUint(after.ResourceVersion, 10, 64)
+	return wasErr == nil && isErr == nil && is < was
+}

@@ -1,0 +1,86 @@
+package redlockctrl
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/go-logr/logr"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
+
+	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/kubeapi"
+	"github.com/ndyakov/go-redlock/internal/kubelease"
+	"github.com/ndyakov/go-redlock/resourcelock"
+)
+
+// monitorAPIServer returns the Monitor of the controllers' API server, and the rest.Config for the manager. lease is nil with Redis
+// alone. If the Lease is on that server, its requests go to the same Monitor.
+func (m *Manager) monitorAPIServer(c Config, cluster *rest.Config, o manager.Options, lease *resourcelock.Lease,
+	logger logr.Logger) (*kubeapi.Monitor, *rest.Config, error) {
+	server, _, err := rest.DefaultServerUrlFor(cluster)
+	if err != nil {
+		return nil, nil, err
+	}
+	endpoints := kubeapi.Endpoints{Server: server, Client: &http.Client{Transport: controllersTransport{m}}}
+	durations := kubeapi.Durations{LeaseDuration: *o.LeaseDuration, RetryPeriod: *o.RetryPeriod}
+	config := kubeapi.Config{
+		Durations: func() kubeapi.Durations { return durations }, Probe: endpoints.Live, IsReady: endpoints.IsReady, Log: logger.Info,
+		HasLease: lease != nil && isSameAccess(cluster, o.LeaderElectionConfig),
+	}
+	if config.HasLease {
+		config.Probe = kubelease.Probe(lease.Client, o.LeaderElectionNamespace, lease.Name)
+	}
+	monitor := kubeapi.NewMonitor(config)
+	if config.HasLease {
+		lease.Client = kubelease.Monitored{LeasesGetter: lease.Client, Monitor: monitor}
+	}
+	if !c.NoWaitForAPIServer {
+		cluster = rest.CopyConfig(cluster)
+		cluster.Wrap(monitor.Wrap(server.Host))
+	}
+	return monitor, cluster, nil
+}
+
+// controllersTransport sends requests over the connection of the controllers, so that the answers show whether that connection works.
+// It can be made before the manager is.
+type controllersTransport struct{ m *Manager }
+
+func (t controllersTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if next := t.m.GetHTTPClient().Transport; next != nil {
+		return next.RoundTrip(r)
+	}
+	return http.DefaultTransport.RoundTrip(r)
+}
+
+// canWork returns a check of the API server, and then of the user's, which may be nil.
+func canWork(monitor *kubeapi.Monitor, user func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if err := monitor.CanWork(ctx); err != nil || user == nil {
+			return err
+		}
+		return user(ctx)
+	}
+}
+
+// apiMonitor is a Runnable of every replica. The manager starts those after its caches, and stops them first. So no request waits for
+// the API server during the start or the shutdown.
+type apiMonitor struct {
+	monitor *kubeapi.Monitor
+	lock    *resourcelock.Lock
+}
+
+func (apiMonitor) NeedLeaderElection() bool { return false }
+
+func (a apiMonitor) Start(ctx context.Context) error {
+	hasLed := func() bool { return candidate.From(ctx).Lease != nil }
+	switch err := a.monitor.Run(ctx, hasLed); {
+	case err == nil:
+		return nil
+	case hasLed():
+		return fmt.Errorf("redlockctrl: leading %s as %s: %w: %w", a.lock.Describe(), a.lock.Identity(), candidate.ErrLost, err)
+	default:
+		return fmt.Errorf("redlockctrl: following %s as %s: %w", a.lock.Describe(), a.lock.Identity(), err)
+	}
+}

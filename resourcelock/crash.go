@@ -1,0 +1,56 @@
+package resourcelock
+
+import (
+	"context"
+	"math"
+	"time"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+
+	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/kubelease"
+)
+
+// EndCrashedTerm uses a proof of death before the elector runs. After a failure the elector's first read tries again.
+func (m managerLock) EndCrashedTerm(ctx context.Context) {
+	if m.candidate.Instance().ID != "" {
+		m.store.endCrashedTerm(ctx)
+	}
+}
+
+func (s redisStore) endCrashedTerm(ctx context.Context) {
+	_ = s.candidate.EndCrashedTerm(ctx, s.longestWait(), false)
+}
+
+func (s *leaseStore) endCrashedTerm(ctx context.Context) {
+	leave, err := s.awaitTurn(ctx)
+	if err != nil {
+		return
+	}
+	object, err := s.client.Read(ctx, s.longestWait())
+	hasReleased := err == nil && s.releaseIfCrashed(ctx, object) != object
+	leave()
+	if hasReleased { // The release in Redis wakes the followers.
+		_ = s.candidate.EndCrashedTerm(ctx, s.longestWait(), s.cfg.OrLease != nil)
+	}
+}
+
+// releaseIfCrashed releases the Lease if an earlier instance of this container holds it. It returns the Lease as it is then.
+func (s *leaseStore) releaseIfCrashed(ctx context.Context, object *coordinationv1.Lease) *coordinationv1.Lease {
+	if object == nil || kubelease.Holder(object) == "" {
+		return object
+	}
+	dead := metadataOf(object)
+	dead.Instance, dead.LeaseDurationSeconds = kubelease.Instance(object), int(math.Ceil(s.longestWait().Seconds()))
+	if !s.candidate.HasProofAgainst(dead) {
+		return object
+	}
+	s.candidate.NoteCrash(dead)
+	released, err := s.client.ReleaseFor(ctx, object, s.longestWait())
+	if err != nil { // the next read tries again
+		s.info("The Kubernetes Lease of the crashed leader could not be released", "reason", err.Error())
+		return object
+	}
+	s.leader, s.crashEndedAt = candidate.Holder{Metadata: metadataOf(object)}, time.Now()
+	return released
+}
