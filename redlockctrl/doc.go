@@ -3,7 +3,7 @@
 // With a Kubernetes Lease alone, an API server that is slow or away for ten seconds ends the operator with "leader election lost".
 // With this package the operator keeps its Lease, and Redis improves it:
 //
-//   - The leader lives through an outage of the API server, for up to two minutes by default.
+//   - The leader lives through an outage of the API server, for up to two minutes by default, and works again right after it.
 //   - A follower takes over within milliseconds of a shutdown, and as soon as the container of a crashed leader starts again.
 //   - Each leader's time in office, its term, has a growing number, the epoch. With it, the API server or a database can refuse the
 //     late writes of a former leader.

@@ -123,6 +123,9 @@ func (w *world) readWrites() {
 				next.holder = ptr.Deref(stored.Lease.Spec.HolderIdentity, "")
 				next.duration = time.Duration(ptr.Deref(stored.Lease.Spec.LeaseDurationSeconds, 0)) * time.Second
 			}
+			if stored.Lease != nil && stored.Lease.Spec.RenewTime != nil {
+				next.sent = stored.Lease.Spec.RenewTime.Sub(w.begin)
+			}
 			if w.verbose || next.holder != last.holder || next.duration != last.duration {
 				w.noteAt(next.at, fmt.Sprintf("%s writes the Lease: holder %q for %v", next.by, next.holder, next.duration))
 			}

@@ -78,7 +78,7 @@ func (s strike) hits(pod int) bool { return slices.Contains(s.pods, pod) }
 
 // write is one version of a Lease.
 type write struct {
-	at         time.Duration
+	sent, at   time.Duration
 	by, holder string
 	duration   time.Duration
 }

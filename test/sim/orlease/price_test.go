@@ -31,6 +31,9 @@ func (h *history) endOfPrice(cluster int, gap span) time.Duration {
 	}
 	troubles := h.redisTroubles(holder, last, gap)
 	afterGrace := h.lastDisturbance(cluster, gap) + grace + 2*slowestPoll
+	if removal := h.nextChange(cluster, last); removal.holder == holder.name { // A slow write has removed the mark during the gap.
+		afterGrace = removal.at + removal.duration + margin
+	}
 	if h.dependsOnStockPod(holder, gap) {
 		return afterGrace
 	}
@@ -50,36 +53,36 @@ func (h *history) endOfPrice(cluster int, gap span) time.Duration {
 	return min(end, afterGrace)
 }
 
-// markedHolder returns the process whose marked Lease has stood in a gap, and its last write; or nil.
+// markedHolder returns the process whose marked Lease has stood in a gap, and its last marked write; or nil.
 func (h *history) markedHolder(cluster int, gap span) (holder *life, last write) {
 	for _, l := range h.lives {
 		if l.cluster != cluster || l.works.from >= gap.to && l.works.from != never {
 			continue
 		}
-		own := slices.DeleteFunc(slices.Clone(h.writes[cluster]), func(w write) bool { return w.by != l.name })
+		own := slices.DeleteFunc(slices.Clone(h.writes[cluster]), func(w write) bool { return w.by != l.name || !w.isMarked() })
 		if len(own) == 0 {
 			continue
 		}
-		if w := own[len(own)-1]; w.isMarked() && w.at < gap.to && h.replaced(cluster, w) > gap.from {
+		if w := own[len(own)-1]; w.at < gap.to && h.nextChange(cluster, w).at > gap.from {
 			holder, last = l, w
 		}
 	}
 	return holder, last
 }
 
-// replaced returns when a Lease that has got this write names another holder, or never.
-func (h *history) replaced(cluster int, w write) time.Duration {
+// nextChange returns the first write after a marked one that has another holder or no mark. Its time is never if there is none.
+func (h *history) nextChange(cluster int, w write) write {
 	for _, next := range h.writes[cluster] {
-		if next.at > w.at && next.holder != w.holder {
-			return next.at
+		if next.at > w.at && (next.holder != w.holder || !next.isMarked()) {
+			return next
 		}
 	}
-	return never
+	return write{at: never}
 }
 
 // redisTroubles returns the faults that may have kept the followers from the marked server.
 func (h *history) redisTroubles(holder *life, last write, gap span) []strike {
-	return h.strikesIn(span{last.at - unmarkTime, gap.to}, func(s strike) bool {
+	return h.strikesIn(span{last.sent - unmarkTime, gap.to}, func(s strike) bool {
 		isMinority := s.spared > h.plan.nodes/2
 		switch {
 		case !s.kind.isOfRedis() || isMinority || h.hadTimeToUnmark(holder, s):

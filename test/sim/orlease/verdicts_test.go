@@ -23,7 +23,7 @@ func succession(begins time.Duration, strikes ...strike) *history {
 	b := &life{index: 1, name: "b", runs: span{second, time.Hour}, works: span{begins, time.Hour}, epoch: 2, endedBy: kill}
 	return &history{
 		plan: day(), lives: []*life{a, b}, terms: []*life{a, b}, strikes: strikes, end: time.Hour,
-		writes: [clusters][]write{{{29 * second, "a", "a", grace}, {begins, "b", "b", leaseDuration}}},
+		writes: [clusters][]write{{{29 * second, 29 * second, "a", "a", grace}, {begins, begins, "b", "b", leaseDuration}}},
 	}
 }
 
