@@ -5,6 +5,8 @@ package apiserver
 
 import (
 	"bytes"
+	"net"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,29 +17,40 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/port"
+	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
-// Server is a running API server.
+// timeout bounds each start, stop and request, on a busy machine too.
+const timeout = time.Minute
+
+// Server is a running API server. Only one goroutine at a time may cause its faults or stop it.
 type Server struct {
 	*envtest.Environment
 	Path string // of a file that is its kubeconfig
 
-	release func()
+	dir       string
+	restarted []*process.Process // envtest does not know these processes.
+	releases  []func()
 }
 
 // Start starts the binaries in KUBEBUILDER_ASSETS, and keeps its files in dir. They end with this process, even if it is killed.
 func Start(dir string) (_ *Server, err error) {
 	s := &Server{
-		Environment: &envtest.Environment{ // bounds for a busy machine
-			ControlPlaneStartTimeout: time.Minute,
-			ControlPlaneStopTimeout:  time.Minute,
-		},
-		Path: filepath.Join(dir, "kubeconfig"),
+		Environment: &envtest.Environment{ControlPlaneStartTimeout: timeout, ControlPlaneStopTimeout: timeout},
+		dir:         dir,
+		Path:        filepath.Join(dir, "kubeconfig"),
 	}
 	assets := os.Getenv("KUBEBUILDER_ASSETS")
 	defer os.Setenv("KUBEBUILDER_ASSETS", assets) // guard changes it
-	if s.release, err = guard(dir, assets); err != nil {
+	release, err := guard(dir, assets)
+	if err != nil {
+		return nil, err
+	}
+	s.releases = append(s.releases, release)
+	if err = s.reservePorts(); err != nil {
+		s.release()
 		return nil, err
 	}
 	if _, err = s.Environment.Start(); err == nil {
@@ -48,6 +61,23 @@ func Start(dir string) (_ *Server, err error) {
 		return nil, err
 	}
 	return s, nil
+}
+
+// reservePorts chooses ports that no other socket takes while a server is down.
+func (s *Server) reservePorts() (err error) {
+	var api, client, peer string
+	for _, addr := range []*string{&api, &client, &peer} {
+		var release func()
+		if *addr, release, err = port.Reserve(); err != nil {
+			return err
+		}
+		s.releases = append(s.releases, release)
+	}
+	s.ControlPlane.Etcd = &envtest.Etcd{URL: &url.URL{Scheme: "http", Host: client}}
+	s.ControlPlane.Etcd.Configure().Set("listen-peer-urls", "http://"+peer)
+	server := s.ControlPlane.GetAPIServer()
+	server.Address, server.Port, err = net.SplitHostPort(api)
+	return err
 }
 
 // StartFor starts a server that stops when the test ends.
@@ -80,5 +110,14 @@ func (s *Server) Proxy(tb testing.TB, kubeconfig string) (proxy *redistest.Proxy
 // Stop ends both.
 func (s *Server) Stop() error {
 	defer s.release()
+	for _, p := range s.restarted {
+		p.Kill()
+	}
 	return s.Environment.Stop()
+}
+
+func (s *Server) release() {
+	for _, release := range s.releases {
+		release()
+	}
 }

@@ -11,8 +11,8 @@ import (
 )
 
 // guard ends kube-apiserver and etcd when this process ends, even by a panic or SIGKILL, which envtest's Stop does not cover. It
-// starts the binaries with scripts that store their process IDs. A shell waits for the end of its standard input, and kills
-// these processes.
+// starts the binaries with scripts that store their process IDs and arguments. A shell waits for the end of its standard input,
+// and kills these processes.
 func guard(dir, assets string) (release func(), err error) {
 	if assets == "" {
 		return nil, fmt.Errorf("KUBEBUILDER_ASSETS names no folder: run make test-envtest or make test-kind-processes, which provide the binaries")
@@ -21,10 +21,10 @@ func guard(dir, assets string) (release func(), err error) {
 	if err := os.Mkdir(pids, 0o700); err != nil {
 		return nil, err
 	}
-	for _, name := range []string{"kube-apiserver", "etcd"} {
-		binary := filepath.Join(assets, name)
-		script := fmt.Sprintf("#!/bin/sh\necho $$ >'%s/%s'\nexec '%s' \"$@\"\n", pids, name, binary)
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(script), 0o700); err != nil {
+	for _, p := range []program{kubeAPIServer, etcd} {
+		script := fmt.Sprintf("#!/bin/sh\necho $$ >'%s'\nprintf '%%s\\n' \"$@\" >'%s'\nexec '%s' \"$@\"\n",
+			p.pidFile(dir), p.argsFile(dir), filepath.Join(assets, string(p)))
+		if err := os.WriteFile(p.script(dir), []byte(script), 0o700); err != nil {
 			return nil, err
 		}
 	}
@@ -48,3 +48,7 @@ func guard(dir, assets string) (release func(), err error) {
 		_ = janitor.Wait()
 	}, nil
 }
+
+func (p program) script(dir string) string   { return filepath.Join(dir, string(p)) }
+func (p program) argsFile(dir string) string { return p.script(dir) + ".args" }
+func (p program) pidFile(dir string) string  { return filepath.Join(dir, "pids", string(p)) }
