@@ -173,8 +173,8 @@ bench-smoke: ## run every benchmark once
 	@$(MAKE) --no-print-directory bench BENCHTIME=1x
 
 .PHONY: bad-days
-bad-days: redis-server ## what outages cost an operator with a Lease, Redis or both, 12 minutes; writes docs/benchmarks.md (a try: RUN=regexp OUTAGE=20s)
-	assets=$$(GO="$(GO)" hack/envtest/build.sh) && KUBEBUILDER_ASSETS=$$assets $(GO) test -tags envtest ./test/baddays -vet=off -count=1 \
+bad-days: redis-server ## what outages cost an operator with a Lease, Redis or both, 14 minutes; writes docs/benchmarks.md (a try: RUN=regexp OUTAGE=20s)
+	assets=$$(GO="$(GO)" hack/envtest/servers.sh) && KUBEBUILDER_ASSETS=$$assets $(GO) test -tags envtest ./test/baddays -vet=off -count=1 \
 		-timeout 30m -v -run '^TestBadDays$$' -page $(CURDIR)/docs/benchmarks.md -rows '$(value RUN)' -outage $(OUTAGE) $(TESTFLAGS)
 
 .PHONY: bench-peers

@@ -23,7 +23,7 @@ else
 	run_suite "$@"
 fi
 if [ "$suite" = envtest ]; then
-	# Not with the race detector: it would slow the 80 processes whose times are judged. TestBadDays is for `make bad-days`.
+	# Not with the race detector: it would slow the 130 processes whose times are judged. TestBadDays is for `make bad-days`.
 	"$GO" -C test/baddays test -tags envtest -vet=off -count=1 -timeout 10m -v -skip '^TestBadDays$' "$@" . || status=$?
 fi
 exit "$status"

@@ -3,6 +3,7 @@
 package baddays
 
 import (
+	"fmt"
 	"net"
 	"strings"
 	"sync"
@@ -47,6 +48,8 @@ type cell struct {
 	cluster              *rest.Config
 	api                  kubernetes.Interface
 	namespace, leaseName string
+	plane                *controlPlane // It is nil unless the row has an incident.
+	newObjects           int
 
 	redis, standby *redistest.Server // standby replicates redis, if the row needs that
 	replicas       [2]*replica
@@ -55,12 +58,23 @@ type cell struct {
 }
 
 // newCell returns a cell whose replicas have not started.
-func newCell(t *testing.T, cluster *rest.Config, p pace, r row, s setup) *cell {
+func (run run) newCell(t *testing.T, r row, s setup, number int) *cell {
+	cluster, plane := run.cluster, run.planes[r.incident]
+	if plane != nil {
+		cluster = plane.Config
+	}
 	api, err := kubernetes.NewForConfig(cluster)
 	must(t, err)
-	c := &cell{pace: p, t: t, row: r, setup: s, cluster: cluster, api: api, namespace: r.name + "-" + s.name, leaseName: electionName}
+	c := &cell{
+		pace: run.pace, t: t, row: r, setup: s, cluster: cluster, plane: plane, api: api,
+		namespace: fmt.Sprintf("%s-%s-%d", r.name, s.name, number), leaseName: electionName,
+	}
 	_, err = api.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: c.namespace}}, metav1.CreateOptions{})
 	must(t, err)
+	c.create(oldObject)
+	if r.hasPeriodicObject {
+		c.create(periodicObject)
+	}
 	c.redis = redistest.Start(t, redistest.WithArgs("--repl-diskless-sync-delay", "0"))
 	if r.hasStandby {
 		c.startStandby()
@@ -102,14 +116,14 @@ func (c *cell) addReplicas() {
 
 func leaderAndFollower(c *cell) {
 	c.replicas[0].start()
-	c.leader()
+	c.leader().await(reconciled, time.Time{})
 	c.replicas[1].start()
 	c.settle()
 }
 
 func oneReplica(c *cell) {
 	c.replicas[0].start()
-	c.leader()
+	c.leader().await(reconciled, time.Time{})
 	c.settle()
 }
 

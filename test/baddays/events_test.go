@@ -42,6 +42,26 @@ func oneStoreAfterTheOther(c *cell) {
 	during(time.Minute, apiIsAway)(c)
 }
 
+func outageComesAndGoes(c *cell) {
+	for _, outage := range []fault{apiIsAway, balancerHasNoServer, apiIsAway, balancerHasNoServer} {
+		c.wait(3 * time.Second)
+		during(15*time.Second, outage)(c)
+	}
+}
+
+func redisRestartsAfter503s(c *cell) {
+	during(time.Minute, balancerHasNoServer)(c)
+	redisRestartsEmpty(c)
+}
+
+// objectMeetsHangingConnections creates an object at the start of the fault, because work can resume before its end.
+func objectMeetsHangingConnections(c *cell) {
+	defer openConnectionsHang(c)()
+	from := time.Now()
+	c.demandWork(c.scale(time.Minute))
+	c.passSince(from, time.Minute)
+}
+
 func drainEvictsLeaderAndRedis(c *cell) {
 	c.redis.Kill()
 	leaderGetsSIGTERM(c)
@@ -105,10 +125,10 @@ func handOverToAYoungFollower(c *cell) {
 	c.settle()
 }
 
-// deposeLeader deletes the leader's Pod, and waits until the follower leads.
+// deposeLeader deletes the leader's Pod, and waits until the follower works.
 func (c *cell) deposeLeader() (former *replica) {
 	former, from := c.leader(), time.Now()
 	former.delete()
-	c.other(former).await(began, from)
+	c.other(former).await(reconciled, from)
 	return former
 }

@@ -87,6 +87,26 @@ func openConnectionsHang(c *cell) func() {
 	return c.forBoth(func(r *replica) func() { return r.gateway.hangOpenConnections() })
 }
 
+func openConnectionsFail(c *cell) func() {
+	return c.forBoth(func(r *replica) func() { return r.gateway.failOpenConnections() })
+}
+
+// tokenIsRevoked leaves open watches alone, as kube-apiserver does.
+func tokenIsRevoked(c *cell) func() {
+	for _, r := range c.replicas {
+		r.issueToken()
+	}
+	return func() {}
+}
+
+// balancerHasNoServer breaks the open watches, and answers every request with a 503.
+func balancerHasNoServer(c *cell) func() {
+	return c.forBoth(func(r *replica) func() {
+		defer r.toAPI.Cut()
+		return r.gateway.loseServer()
+	})
+}
+
 // redisHasTwoPrimaries promotes the standby. Only the follower learns of it; the leader stays with the former primary.
 func redisHasTwoPrimaries(c *cell) func() {
 	leader := c.leader()
@@ -97,6 +117,14 @@ func redisHasTwoPrimaries(c *cell) func() {
 
 func leaderIsKilled(c *cell) func() {
 	c.leader().signal(syscall.SIGKILL)
+	return func() {}
+}
+
+func leaderCrashesWithASlowCache(c *cell) func() {
+	leader, from := c.leader(), time.Now()
+	leader.gateway.delaySecrets(c.scale(12 * time.Second))
+	leader.signal(syscall.SIGKILL)
+	leader.await(gone, from)
 	return func() {}
 }
 

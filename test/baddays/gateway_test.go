@@ -4,6 +4,7 @@ package baddays
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/pem"
 	"io"
 	"log"
@@ -12,9 +13,9 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,12 +27,17 @@ import (
 // gateway is the API server as one replica sees it. It ends TLS and HTTP/2, so that it can disturb single requests while the
 // connection stays healthy and answers pings. It is safe for concurrent use.
 type gateway struct {
-	server    *httptest.Server
-	apiServer http.Handler
+	server       *httptest.Server
+	apiServer    http.Handler
+	endedWatches atomic.Int64 // It counts watches of ConfigMaps.
 
 	mu            sync.Mutex
+	token         string // Any other token gets a 401.
 	delay         time.Duration
-	failEvery     int // 0 for none
+	secretsDelay  time.Duration
+	hasNoServer   bool      // Every request gets a 503.
+	brokenAt      time.Time // Connections from before this time get a 500.
+	failEvery     int       // 0 for none
 	leaseRequests int
 	hungAt        time.Time     // connections from before it hang
 	recovered     chan struct{} // closed when they no longer do
@@ -47,7 +53,10 @@ func newGateway(t *testing.T, cluster *rest.Config) *gateway {
 	must(t, err)
 	silent := log.New(io.Discard, "", 0) // the faults break requests and handshakes all the time
 	g := &gateway{apiServer: &httputil.ReverseProxy{
-		Rewrite:   func(r *httputil.ProxyRequest) { r.SetURL(target) },
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.SetURL(target)
+			r.Out.Header.Del("Authorization") // The gateway has its own credentials.
+		},
 		Transport: transport,
 		ErrorLog:  silent,
 	}}
@@ -62,20 +71,24 @@ func newGateway(t *testing.T, cluster *rest.Config) *gateway {
 	return g
 }
 
-// writeKubeconfig returns the file for a client that reaches the gateway at addr. The gateway has the credentials.
-func (g *gateway) writeKubeconfig(t *testing.T, addr string) string {
-	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: g.server.Certificate().Raw})
-	file := filepath.Join(t.TempDir(), "kubeconfig")
-	must(t, clientcmd.WriteToFile(clientcmdapi.Config{
-		Clusters:       map[string]*clientcmdapi.Cluster{"gateway": {Server: "https://" + addr, CertificateAuthorityData: authority}},
-		Contexts:       map[string]*clientcmdapi.Context{"gateway": {Cluster: "gateway"}},
+// issueKubeconfig writes the file for a client that reaches the gateway at addr. From now on only its token is valid.
+func (g *gateway) issueKubeconfig(file, addr string) error {
+	token := rand.Text()
+	defer g.set(func() { g.token = token })
+	return clientcmd.WriteToFile(clientcmdapi.Config{
+		Clusters:       map[string]*clientcmdapi.Cluster{"gateway": {Server: "https://" + addr, CertificateAuthorityData: authorityOf(g.server)}},
+		AuthInfos:      map[string]*clientcmdapi.AuthInfo{"operator": {Token: token}},
+		Contexts:       map[string]*clientcmdapi.Context{"gateway": {Cluster: "gateway", AuthInfo: "operator"}},
 		CurrentContext: "gateway",
-	}, file))
-	return file
+	}, file)
+}
+
+func authorityOf(server *httptest.Server) []byte {
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 }
 
 func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	hangsUntil, delay, fails := g.faultsOf(r)
+	hangsUntil, delay, status := g.faultsOf(r)
 	if hangsUntil != nil {
 		select {
 		case <-hangsUntil:
@@ -85,24 +98,57 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !sleep(r.Context(), delay) {
 		return // as in the queue of a busy server: a request that its client has given up is not executed
 	}
-	if fails {
-		http.Error(w, "the gateway fails this request", http.StatusInternalServerError)
+	if status != 0 {
+		http.Error(w, "the gateway fails this request", status)
 		return
+	}
+	if r.URL.Query().Has("watch") && strings.HasSuffix(r.URL.Path, "/configmaps") {
+		defer g.endedWatches.Add(1)
 	}
 	g.apiServer.ServeHTTP(w, r)
 }
 
-func (g *gateway) faultsOf(r *http.Request) (hangsUntil <-chan struct{}, delay time.Duration, fails bool) {
+// faultsOf returns the status 0 for a request that the API server gets.
+func (g *gateway) faultsOf(r *http.Request) (hangsUntil <-chan struct{}, delay time.Duration, status int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if opened := r.Context().Value(openedKey{}).(time.Time); opened.Before(g.hungAt) {
+	opened := r.Context().Value(openedKey{}).(time.Time)
+	if opened.Before(g.hungAt) {
 		hangsUntil = g.recovered
 	}
-	if g.failEvery > 0 && strings.Contains(r.URL.Path, "/leases") {
-		g.leaseRequests++
-		fails = g.leaseRequests%g.failEvery == 0
+	delay = g.delay
+	if strings.HasSuffix(r.URL.Path, "/secrets") {
+		delay += g.secretsDelay
+		g.secretsDelay = 0 // An informer may need a second request, if the server cannot stream lists.
 	}
-	return hangsUntil, g.delay, fails
+	switch {
+	case g.hasNoServer:
+		status = http.StatusServiceUnavailable
+	case opened.Before(g.brokenAt):
+		status = http.StatusInternalServerError
+	case r.Header.Get("Authorization") != "Bearer "+g.token:
+		status = http.StatusUnauthorized
+	case g.failEvery > 0 && strings.Contains(r.URL.Path, "/leases"):
+		if g.leaseRequests++; g.leaseRequests%g.failEvery == 0 {
+			status = http.StatusInternalServerError
+		}
+	}
+	return hangsUntil, delay, status
+}
+
+// delaySecrets makes the next request for Secrets wait for d.
+func (g *gateway) delaySecrets(d time.Duration) { g.set(func() { g.secretsDelay = d }) }
+
+// loseServer answers every request with a 503.
+func (g *gateway) loseServer() (end func()) {
+	g.set(func() { g.hasNoServer = true })
+	return func() { g.set(func() { g.hasNoServer = false }) }
+}
+
+// failOpenConnections answers with a 500 on the connections that are open now. New ones work.
+func (g *gateway) failOpenConnections() (end func()) {
+	g.set(func() { g.brokenAt = time.Now() })
+	return func() { g.set(func() { g.brokenAt = time.Time{} }) }
 }
 
 // delayRequests makes each request wait for d before it is executed.

@@ -15,6 +15,9 @@ const (
 	margin      = 5 * time.Second // by which we may exceed a Lease, with the default durations
 	busyMachine = time.Second     // for late processes and requests, which no pace shortens
 
+	// backoffSlack is added to the wait of an object. An informer whose watch has expired pauses for up to 1.6 s at any pace.
+	backoffSlack = 3 * time.Second
+
 	// atOnce is for a median. With short durations, a young follower that polls needs at least 400 ms.
 	atOnce = 300 * time.Millisecond
 )
@@ -29,6 +32,13 @@ type limit struct {
 	isAtOnce        bool          // the follower must not wait for a poll
 	hasNoExit       bool          // even if the control has one
 	bindsRedisAlone bool          // as well
+	mustExit        bool          // Exactly one process exits.
+
+	// These bounds do not depend on the control.
+	noWork        time.Duration
+	newObject     time.Duration
+	failingObject time.Duration // No pace shortens it, because the back-off of a work queue decides it.
+	requests      int
 }
 
 // allows returns the highest cost that is right, beside what the control has cost.
@@ -39,6 +49,16 @@ func (l limit) allows(p pace, control cost) cost {
 	}
 	if l.hasNoExit {
 		most.exits = 0
+	}
+	if l.mustExit {
+		most.exits = 1
+	}
+	if l.noWork > 0 {
+		most.noWork = p.scale(l.noWork) + busyMachine
+	}
+	most.newObject, most.failingObject, most.requests = p.scale(l.newObject)+backoffSlack, p.scale(longestRecovery), l.requests
+	if l.failingObject > 0 {
+		most.failingObject = l.failingObject + backoffSlack
 	}
 	return most
 }
@@ -60,6 +80,18 @@ func (c cost) excess(most cost) (problems []string) {
 	if c.noWork > most.noWork {
 		problems = append(problems, fmt.Sprintf("no work for %v, want at most %v", c.noWork, most.noWork))
 	}
+	if c.newObject > most.newObject {
+		problems = append(problems, fmt.Sprintf("the new object: %s, want at most %v", formatDuration(c.newObject), most.newObject))
+	}
+	if c.failingObject > most.failingObject {
+		problems = append(problems, fmt.Sprintf("the failing object: %s, want at most %v", formatDuration(c.failingObject), most.failingObject))
+	}
+	if c.interruptions > 0 {
+		problems = append(problems, fmt.Sprintf("%d failed writes and broken watches", c.interruptions))
+	}
+	if c.requests > most.requests {
+		problems = append(problems, fmt.Sprintf("%d requests, want at most %d", c.requests, most.requests))
+	}
 	return problems
 }
 
@@ -71,7 +103,7 @@ func TestABadDayCostsNoMoreThanWithALease(t *testing.T) {
 		return s.hasLease || r.limit.bindsRedisAlone
 	}}
 	run.measure(t, results)
-	t.Log("\n" + table(results))
+	t.Log("\n" + tables(results))
 
 	for _, r := range results {
 		control, hasControl := r.outcome(leaseAlone)
@@ -80,8 +112,12 @@ func TestABadDayCostsNoMoreThanWithALease(t *testing.T) {
 			if !hasControl || !isMeasured { // a cell that could not be measured has failed the test already
 				continue
 			}
-			for _, problem := range ours.excess(r.limit.allows(shortPace, control.cost)) {
-				t.Errorf("%s/%s: %s; a Lease alone costs %v%s", r.name, s.name, problem, control.cost, ours.history)
+			problems := ours.excess(r.limit.allows(shortPace, control.cost))
+			if r.limit.mustExit && ours.exits == 0 {
+				problems = append(problems, "no exit, want one")
+			}
+			for _, problem := range problems {
+				t.Errorf("%s/%s: %s; a Lease alone costs %v%s", r.name, s.name, problem, r.describe(control), ours.history)
 			}
 		}
 	}

@@ -35,7 +35,7 @@ func TestBadDays(t *testing.T) {
 	loadBefore := loadAverage()
 	run{cluster: server.Config, pace: defaultPace, wants: row.hasCell}.measure(t, results)
 
-	text := table(results) + "\n" + describeMachine(t, server, loadBefore)
+	text := tables(results) + "\n" + describeMachine(t, server, loadBefore)
 	fmt.Print("\n", text, "\n")
 	if *pageFile != "" && *longestOutage == 0 && isComplete(results) && !t.Failed() {
 		must(t, rewrite(*pageFile, text))

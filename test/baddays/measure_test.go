@@ -3,7 +3,7 @@
 package baddays
 
 import (
-	"slices"
+	"fmt"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -15,7 +15,7 @@ import (
 
 const aftermath = 3 * leaseDuration // the end of an outage can end a term too
 
-// costOf measures from the start of an event until its aftermath is over and one replica leads.
+// costOf measures from the start of an event until an object from its end is reconciled, and its aftermath is over.
 func costOf(event func(*cell)) func(*cell) cost {
 	return func(c *cell) cost {
 		from := time.Now()
@@ -29,7 +29,11 @@ func costOfAMinute(faults ...fault) func(*cell) cost {
 }
 
 func (c *cell) costWithAftermath(from time.Time) cost {
-	c.pass(aftermath)
+	end := time.Now()
+	if !c.demandWork(patience) {
+		c.t.Fatalf("a new object is not reconciled within %v", patience)
+	}
+	c.passSince(end, aftermath)
 	c.leader()
 	return c.costSince(from)
 }
@@ -40,6 +44,16 @@ func (c *cell) costSince(from time.Time) cost { return tally(c.history.all(), fr
 func costOfTheCPULimit(c *cell) cost {
 	from := time.Now()
 	c.pass(time.Minute)
+	return c.costSince(from)
+}
+
+// costOfTheRateLimiter keeps all workers busy. It has no aftermath either.
+func costOfTheRateLimiter(c *cell) cost {
+	from := time.Now()
+	for i := range limitedWorkers {
+		c.create(fmt.Sprint(periodicObject, "-", i))
+	}
+	c.pass(90 * time.Second)
 	return c.costSince(from)
 }
 
@@ -100,9 +114,8 @@ func medianOf(handOver func(*cell)) func(*cell) cost {
 			handOver(c)
 			pauses[i] = c.costSince(before).noWork
 		}
-		slices.Sort(pauses)
 		total := c.costSince(from)
-		total.noWork = pauses[len(pauses)/2]
+		total.noWork = median(pauses)
 		return total
 	}
 }

@@ -10,8 +10,7 @@ import (
 	"sync"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -20,12 +19,14 @@ import (
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/redlockctrl"
 )
 
 const (
 	operatorVariable = "BAD_DAYS_OPERATOR" // makes the test binary run the operator
-	reportFormat     = "%d %q %d\n"        // of a line of its output: Unix nanoseconds, a changeKind, and an epoch or 0
+	reportFormat     = "%d %q %d %q\n"     // A line of its output has Unix nanoseconds, a changeKind, an epoch and an object.
 )
 
 // runOperator is the program that is measured. Only its flags differ between the set-ups.
@@ -34,19 +35,26 @@ func runOperator(args []string) error {
 	namespace := flags.String("namespace", "", "of the election")
 	leaseName := flags.String("lease-name", "", "the LeaderElectionID")
 	probeAddr := flags.String("probe-address", "", "serves /readyz")
-	sendsRequests := flags.Bool("requests", false, "a leader sends requests, and reports when they get no answer")
+	mounts := flags.String("mounts", "", "replaces /proc/self/mountinfo, which gives the proof of death")
+	var v variant
+	flags.Var(&v, "variant", "how the operator differs from the usual one")
 	var p pace
 	flags.DurationVar(&p.leaseDuration, "lease-duration", leaseDuration, "the other durations keep their proportions")
 	busy := flags.Int("busy", 0, "goroutines of a leader that compute without a pause")
 	var leader redlockctrl.Config
 	leader.BindFlags(flags)
+	flags.DurationVar(&leader.MaxAPIOutage, "max-api-outage", 0, "sets Config.MaxAPIOutage")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
 	ctrl.SetLogger(klog.Background())
 	ctx := ctrl.SetupSignalHandler()
+	candidate.MountInfo = func(*redlock.Manager) string { return *mounts }
+	cluster := ctrl.GetConfigOrDie()
+	v.configure(cluster, p)
 
-	mgr, err := leader.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{
+	mgr, err := leader.NewManager(cluster, ctrl.Options{
+		Cache:                         v.cacheOptions(*namespace),
 		Metrics:                       metricsserver.Options{BindAddress: "0"},
 		LeaderElection:                true,
 		LeaderElectionID:              *leaseName,
@@ -60,24 +68,32 @@ func runOperator(args []string) error {
 	if err != nil {
 		return err
 	}
-	if *sendsRequests {
-		if err := mgr.Add(requests(mgr, *namespace, p.scale(retryPeriod))); err != nil {
+	controller, err := addController(mgr, p, v)
+	if err != nil {
+		return err
+	}
+	if v.CachesSecrets {
+		if _, err := mgr.GetCache().GetInformer(ctx, &corev1.Secret{}); err != nil {
 			return err
 		}
 	}
-	if err := errors.Join(mgr.Add(work(*busy)), mgr.AddReadyzCheck("ping", healthz.Ping)); err != nil {
+	if err := errors.Join(mgr.Add(term(*busy, controller.hasWritten)), mgr.AddReadyzCheck("ping", healthz.Ping)); err != nil {
 		return err
 	}
 	report(change{at: time.Now(), kind: started})
 	return mgr.Start(ctx)
 }
 
-// work returns a Runnable that only the leader runs.
-func work(busy int) manager.RunnableFunc {
+// term returns a Runnable that reports when this replica leads. Its busy goroutines start after the controller's first write.
+func term(busy int, hasWritten <-chan struct{}) manager.RunnableFunc {
 	return func(ctx context.Context) error {
 		epoch, _ := election.EpochFrom(ctx)
 		report(change{at: time.Now(), kind: began, epoch: epoch})
 		defer func() { report(change{at: time.Now(), kind: stopped}) }()
+		select {
+		case <-hasWritten:
+		case <-ctx.Done():
+		}
 		var group sync.WaitGroup
 		for range busy {
 			group.Go(func() {
@@ -91,30 +107,4 @@ func work(busy int) manager.RunnableFunc {
 	}
 }
 
-// requests returns a Runnable of the leader that reads over the manager's own client. Like those of a controller, its requests have no
-// timeout. The leader is stalled from the send of one that fails or takes longer than period, until one succeeds.
-func requests(mgr manager.Manager, namespace string, period time.Duration) manager.RunnableFunc {
-	return func(ctx context.Context) error {
-		api, err := kubernetes.NewForConfigAndClient(mgr.GetConfig(), mgr.GetHTTPClient())
-		if err != nil {
-			return err
-		}
-		for isStalled := false; sleep(ctx, period/4); {
-			stall := change{at: time.Now(), kind: stalled}
-			late := time.AfterFunc(period, func() { report(stall) })
-			_, err := api.CoreV1().Namespaces().Get(ctx, namespace, metav1.GetOptions{})
-			isLate := !late.Stop()
-			switch {
-			case ctx.Err() != nil:
-			case err != nil:
-				report(stall)
-			case isLate || isStalled:
-				report(change{at: time.Now(), kind: answered})
-			}
-			isStalled = err != nil
-		}
-		return nil
-	}
-}
-
-func report(c change) { fmt.Printf(reportFormat, c.at.UnixNano(), c.kind, c.epoch) }
+func report(c change) { fmt.Printf(reportFormat, c.at.UnixNano(), c.kind, c.epoch, c.object) }

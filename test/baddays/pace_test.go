@@ -21,11 +21,12 @@ const settleTime = 5 * time.Second // in which a new follower reads the leader t
 type pace struct {
 	leaseDuration time.Duration // whole seconds, as on a Lease
 	handovers     int           // of which a row takes the median
+	copies        int           // A row with isMedian runs this many cells of each column side by side.
 }
 
 var (
-	defaultPace = pace{leaseDuration: leaseDuration, handovers: 15}
-	shortPace   = pace{leaseDuration: 6 * time.Second, handovers: 5}
+	defaultPace = pace{leaseDuration: leaseDuration, handovers: 15, copies: 5}
+	shortPace   = pace{leaseDuration: 6 * time.Second, handovers: 5, copies: 1}
 )
 
 // scale returns what d is at this pace.
@@ -36,11 +37,13 @@ func (p pace) scale(d time.Duration) time.Duration {
 func (p pace) wait(d time.Duration) { time.Sleep(p.scale(d)) }
 
 // pass waits for an outage or its aftermath, which a quick try shortens.
-func (p pace) pass(d time.Duration) {
+func (p pace) pass(d time.Duration) { p.passSince(time.Now(), d) }
+
+func (p pace) passSince(from time.Time, d time.Duration) {
 	if *longestOutage > 0 {
 		d = min(d, *longestOutage)
 	}
-	p.wait(d)
+	time.Sleep(time.Until(from.Add(p.scale(d))))
 }
 
 // settle gives the follower time. The random part keeps events from always meeting the same moment between two renewals.

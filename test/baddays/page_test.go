@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -30,9 +31,20 @@ func isComplete(results []*result) bool {
 	return len(results) == len(rows)
 }
 
-// String gives the time without work, and whatever else has gone wrong.
-func (c cost) String() string {
-	text := formatDuration(c.noWork)
+// describe gives the times of a cell, and whatever else has gone wrong.
+func (r row) describe(o outcome) string {
+	switch {
+	case r.answer != nil:
+		return o.answer
+	case !r.isRecovery():
+		return formatDuration(o.noWork) + o.details()
+	case r.hasPeriodicObject:
+		return formatDuration(o.newObject) + " / " + formatDuration(o.failingObject) + o.details()
+	}
+	return formatDuration(o.newObject) + o.details()
+}
+
+func (c cost) details() (text string) {
 	switch {
 	case c.exits == 1:
 		text += ", 1 exit"
@@ -48,11 +60,16 @@ func (c cost) String() string {
 	if c.twoLeaders > 0 {
 		text += ", **two leaders for " + formatDuration(c.twoLeaders) + "**"
 	}
+	if c.remark != "" {
+		text += "; " + c.remark
+	}
 	return text
 }
 
 func formatDuration(d time.Duration) string {
 	switch {
+	case d == never:
+		return "**not seen**"
 	case d == 0:
 		return "0 s"
 	case d < time.Second:
@@ -61,6 +78,18 @@ func formatDuration(d time.Duration) string {
 		return fmt.Sprintf("%.1f s", d.Seconds())
 	}
 	return fmt.Sprintf("%.0f s", d.Seconds())
+}
+
+const recoveryCaption = `The next table gives the **time until a new object is reconciled**. A second time is for an object whose Reconcile was failing.
+Times count from the end of the outage, or from the start of a fault that has no end. "Not seen" means not within 90 s.
+`
+
+func tables(results []*result) string {
+	first := slices.IndexFunc(results, (*result).isRecovery)
+	if first < 0 {
+		return table(results)
+	}
+	return table(results[:first]) + "\n" + recoveryCaption + "\n" + table(results[first:])
 }
 
 func table(results []*result) string {
@@ -82,7 +111,7 @@ func table(results []*result) string {
 func (r *result) cellText(s setup) string {
 	switch o, isMeasured := r.outcome(s); {
 	case isMeasured:
-		return o.text
+		return r.describe(o)
 	case r.hasCell(s):
 		return "not measured"
 	}

@@ -11,9 +11,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/kubelet"
 	"github.com/ndyakov/go-redlock/internal/testkit/port"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
@@ -33,9 +35,10 @@ type replica struct {
 	probeAddr  string
 	kubeconfig string
 	log        *os.File
+	instances  atomic.Int32 // It counts the processes that have run in this Pod.
 
 	toAPI, toRedis *redistest.Proxy
-	gateway        *gateway // behind toAPI
+	gateway        *gateway // It is behind toAPI. Both are nil in a row with an incident.
 	redisAddress   *address // behind toRedis
 
 	signals chan syscall.Signal
@@ -44,9 +47,14 @@ type replica struct {
 func (c *cell) newReplica(index int) *replica {
 	t := c.t
 	r := &replica{cell: c, index: index, setup: c.setup, signals: make(chan syscall.Signal)}
-	r.gateway = newGateway(t, c.cluster)
-	r.toAPI = redistest.NewProxy(t, r.gateway.server.Listener.Addr().String())
-	r.kubeconfig = r.gateway.writeKubeconfig(t, r.toAPI.Addr())
+	if c.plane != nil {
+		r.kubeconfig = c.plane.kubeconfig
+	} else {
+		r.gateway = newGateway(t, c.cluster)
+		r.toAPI = redistest.NewProxy(t, r.gateway.server.Listener.Addr().String())
+		r.kubeconfig = filepath.Join(t.TempDir(), "kubeconfig")
+		r.issueToken()
+	}
 	r.redisAddress = newAddress(t, c.redis)
 	r.toRedis = redistest.NewProxy(t, r.redisAddress.listener.Addr().String())
 
@@ -61,11 +69,16 @@ func (c *cell) newReplica(index int) *replica {
 	return r
 }
 
+// issueToken puts a new token into the kubeconfig, and revokes the previous one.
+func (r *replica) issueToken() {
+	must(r.cell.t, r.gateway.issueKubeconfig(r.kubeconfig, r.toAPI.Addr()))
+}
+
 func (r *replica) args() []string {
 	c := r.cell
 	args := []string{
 		"--namespace=" + c.namespace, "--lease-name=" + c.leaseName, "--lease-duration=" + c.leaseDuration.String(),
-		"--probe-address=" + r.probeAddr,
+		"--probe-address=" + r.probeAddr, "--variant=" + c.row.variant.String(),
 	}
 	if r.setup.hasRedis {
 		args = append(args, "--leader-elect-redis="+r.toRedis.Addr(), "--leader-elect-redis-name="+electionName)
@@ -79,8 +92,11 @@ func (r *replica) args() []string {
 	if c.row.hasCPULimit {
 		args = append(args, "--busy=20")
 	}
-	if c.row.countsRequests {
-		args = append(args, "--requests")
+	if c.row.isInPod {
+		args = append(args, "--mounts="+kubelet.MountInfo(1+r.index, int(r.instances.Load())))
+	}
+	if c.plane != nil && r.setup == bothStores { // No pace shortens the start of kube-apiserver.
+		args = append(args, "--max-api-outage="+maxAPIOutage.String())
 	}
 	return args
 }
@@ -141,6 +157,7 @@ func (r *replica) signal(signal syscall.Signal) {
 
 // runOnce runs one process to its end, and returns the signal that it was sent, or 0.
 func (r *replica) runOnce(ctx context.Context) (signal syscall.Signal, _ error) {
+	r.instances.Add(1)
 	cmd := exec.Command(os.Args[0], r.args()...)
 	cmd.Env = []string{operatorVariable + "=1", "KUBECONFIG=" + r.kubeconfig}
 	cmd.Stdout, cmd.Stderr = process.Lines(r.read), r.log
@@ -178,7 +195,7 @@ func (r *replica) runOnce(ctx context.Context) (signal syscall.Signal, _ error) 
 func (r *replica) read(report string) {
 	var at int64
 	c := change{replica: r.index}
-	if _, err := fmt.Sscanf(report, reportFormat, &at, &c.kind, &c.epoch); err != nil {
+	if _, err := fmt.Sscanf(report, reportFormat, &at, &c.kind, &c.epoch, &c.object); err != nil {
 		r.cell.t.Errorf("replica %d reports %q: %v", r.index, report, err)
 		return
 	}

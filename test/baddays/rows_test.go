@@ -4,6 +4,7 @@ package baddays
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -18,11 +19,21 @@ type row struct {
 	answer      func(*cell) string // instead of measure, if the title is a question
 	limit       *limit             // without one, only `make bad-days` runs the row
 
-	needsLease     bool // so it has no cell for Redis alone
-	hasStandby     bool
-	hasCPULimit    bool
-	countsRequests bool // the leader works only while its own requests are answered
-	addressTTL     time.Duration
+	needsLease  bool // so it has no cell for Redis alone
+	hasStandby  bool
+	hasCPULimit bool
+	addressTTL  time.Duration
+
+	variant           variant
+	incident          *incident // A row with an incident has the stage incidents.
+	isMedian          bool      // Several cells run side by side.
+	isInPod           bool      // A restarted process has a proof of death.
+	hasPeriodicObject bool      // Its Reconcile fails from early in an outage.
+}
+
+// isRecovery reports whether the row belongs to the second table.
+func (r row) isRecovery() bool {
+	return slices.ContainsFunc(recoveryRows, func(other row) bool { return other.name == r.name })
 }
 
 func (r row) hasCell(s setup) bool { return s.hasLease || !r.needsLease }
@@ -32,13 +43,17 @@ type stage int
 
 const (
 	crowd      stage = iota // these mostly wait, and all run side by side
+	incidents               // These follow the crowd, since their servers need the CPU to restart.
 	timed                   // after the crowd, since milliseconds matter
 	alone                   // one cell at a time, since it needs the CPU
 	throughout              // beside all other stages, since it takes as long as they do together
 )
 
 // The cells of a stage start in this order, so a long row should not be among the last.
-var rows = []row{
+var rows = slices.Concat(costRows, recoveryRows)
+
+// costRows are the first table. They give the time without work.
+var costRows = []row{
 	// A store is away.
 	{name: "redis-away", title: "Redis is away for 10 minutes", measure: costOf(during(10*time.Minute, redisIsAway)), stage: throughout},
 	{name: "redis-empty", title: "Redis restarts empty", measure: costOf(redisRestartsEmpty)},
@@ -52,7 +67,10 @@ var rows = []row{
 
 	// The replicas see different things.
 	{name: "leader-loses-redis", title: "only the leader loses Redis", measure: costOfAMinute(leaderLosesRedis)},
-	{name: "leader-loses-api", title: "only the leader loses the API server", measure: costOfAMinute(leaderLosesAPI)},
+	{
+		name: "leader-loses-api", title: "only the leader loses the API server",
+		measure: costOfAMinute(leaderLosesAPI), limit: &limit{noWork: 20 * time.Second},
+	},
 	{name: "leader-loses-both", title: "only the leader loses both", measure: costOfAMinute(leaderLosesRedis, leaderLosesAPI)},
 	{name: "two-primaries", title: "Redis has two primaries", measure: costOfAMinute(redisHasTwoPrimaries), hasStandby: true},
 	{
@@ -98,8 +116,16 @@ var rows = []row{
 		measure: costOf(leaseIsLabelled), limit: &limit{hasNoExit: true},
 	},
 	{
-		name: "api-hangs", title: "one API server hangs on open connections; new ones would work", countsRequests: true,
-		measure: costOfAMinute(openConnectionsHang), limit: &limit{lease: 33 * time.Second, hasNoExit: true, bindsRedisAlone: true},
+		name: "api-hangs", title: "one API server hangs on open connections; new ones would work",
+		measure: costOf(objectMeetsHangingConnections), limit: &limit{lease: 33 * time.Second, hasNoExit: true, bindsRedisAlone: true},
+	},
+	{
+		name: "leader-slow", title: "only the leader's API requests take 2.2 s, for 25 s",
+		measure: costOf(during(25*time.Second, leadersRequestsTake(2200*time.Millisecond))), limit: &limit{hasNoExit: true},
+	},
+	{
+		name: "rate-limiter", title: "the controller uses up `rest.Config.RateLimiter` for 90 s", variant: variant{HasRateLimiter: true},
+		measure: costOfTheRateLimiter, limit: &limit{hasNoExit: true},
 	},
 	{name: "cpu-limit", title: "a busy leader has a CPU limit", measure: costOfTheCPULimit, stage: alone, hasCPULimit: true},
 
@@ -129,8 +155,12 @@ var rows = []row{
 	// The leader stops in order.
 	{name: "sigterm", title: fmt.Sprintf("SIGTERM, median of %d", defaultPace.handovers), measure: medianOf(handOver), stage: timed},
 	{
-		name: "sigterm-young", title: fmt.Sprintf("SIGTERM, and the follower is one second old, median of %d", defaultPace.handovers),
-		prepare: oneReplica, stage: timed,
+		name: "sigterm-warm", title: fmt.Sprintf("SIGTERM, and the follower is warm, median of %d", defaultPace.handovers),
+		measure: medianOf(handOver), stage: timed, variant: variant{IsWarm: true},
+	},
+	{
+		name: "sigterm-young", title: fmt.Sprintf("SIGTERM, and the follower is warm and one second old, median of %d", defaultPace.handovers),
+		prepare: oneReplica, stage: timed, variant: variant{IsWarm: true},
 		measure: medianOf(handOverToAYoungFollower), limit: &limit{isAtOnce: true},
 	},
 	{
@@ -143,7 +173,7 @@ var rows = []row{
 	},
 	{
 		name: "sigterm-api-slow", title: "SIGTERM while the API server takes 2.2 s",
-		measure: costOf(sigtermWithSlowRequests), limit: &limit{lease: 11 * time.Second},
+		measure: costOf(sigtermWithSlowRequests), limit: &limit{lease: 22 * time.Second},
 	},
 
 	{name: "kubectl", title: "`kubectl get lease` names the holder", answer: leaseNamesTheHolder},

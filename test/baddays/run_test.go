@@ -3,6 +3,7 @@
 package baddays
 
 import (
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -16,7 +17,7 @@ const stagger = 500 * time.Millisecond
 // outcome is what a cell has measured.
 type outcome struct {
 	cost
-	text    string // in the table
+	answer  string // It replaces the cost, if the row is a question.
 	history string
 }
 
@@ -25,35 +26,51 @@ type result struct {
 	row
 
 	mu       sync.Mutex
-	outcomes map[setup]outcome
+	outcomes map[setup][]outcome
 }
 
-func newResult(r row) *result { return &result{row: r, outcomes: make(map[setup]outcome)} }
+func newResult(r row) *result { return &result{row: r, outcomes: make(map[setup][]outcome)} }
 
+// outcome returns the median waits of a column's cells, and the worst of their other costs.
 func (r *result) outcome(s setup) (_ outcome, isMeasured bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	o, isMeasured := r.outcomes[s]
-	return o, isMeasured
+	if len(r.outcomes[s]) == 0 {
+		return outcome{}, false
+	}
+	total := r.outcomes[s][0]
+	var newObjects, failingObjects []time.Duration
+	for _, o := range r.outcomes[s] {
+		newObjects, failingObjects = append(newObjects, o.newObject), append(failingObjects, o.failingObject)
+		total.exits, total.twoLeaders = max(total.exits, o.exits), max(total.twoLeaders, o.twoLeaders)
+		total.hasStaleEpoch = total.hasStaleEpoch || o.hasStaleEpoch
+	}
+	total.newObject, total.failingObject = median(newObjects), median(failingObjects)
+	return total, true
 }
 
-func (r *result) setOutcome(s setup, o outcome) {
+func median(times []time.Duration) time.Duration {
+	return slices.Sorted(slices.Values(times))[len(times)/2]
+}
+
+func (r *result) addOutcome(s setup, o outcome) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.outcomes[s] = o
+	r.outcomes[s] = append(r.outcomes[s], o)
 }
 
-// run measures rows on one API server.
+// run measures rows. Those without an incident share one API server.
 type run struct {
 	cluster *rest.Config
 	pace    pace
 	wants   func(row, setup) bool
+	planes  map[*incident]*controlPlane // These belong to the current stage.
 }
 
 func (run run) measure(t *testing.T, results []*result) {
 	var background sync.WaitGroup
 	background.Go(func() { run.measureStage(t, results, throughout) })
-	for _, s := range []stage{crowd, timed, alone} {
+	for _, s := range []stage{crowd, incidents, timed, alone} {
 		run.measureStage(t, results, s)
 	}
 	background.Wait()
@@ -61,37 +78,67 @@ func (run run) measure(t *testing.T, results []*result) {
 
 // measureStage measures the cells of one stage. t.Parallel would run only as many at a time as there are cores.
 func (run run) measureStage(t *testing.T, results []*result, now stage) {
-	var cells sync.WaitGroup
+	results = slices.DeleteFunc(slices.Clone(results), func(r *result) bool { return r.stage != now })
+	run.planes = make(map[*incident]*controlPlane)
+	for _, r := range results {
+		if r.incident != nil && run.planes[r.incident] == nil {
+			run.planes[r.incident] = newControlPlane(t, run.pace)
+		}
+	}
+	var running, preparing sync.WaitGroup
 	for _, r := range results {
 		for _, s := range setups {
-			if r.stage != now || !run.wants(r.row, s) {
-				continue
+			copies := run.copies(r.row, s)
+			for number := range copies {
+				preparing.Add(1)
+				running.Go(func() { run.measureCell(t, r, s, number, sync.OnceFunc(preparing.Done)) })
+				time.Sleep(stagger / time.Duration(min(copies, 2)))
 			}
-			cells.Go(func() {
-				t.Run(r.name+"/"+s.name, func(t *testing.T) {
-					o := newCell(t, run.cluster, run.pace, r.row, s).measure()
-					r.setOutcome(s, o)
-					t.Log(o.text)
-				})
-			})
-			time.Sleep(stagger)
 			if now == alone {
-				cells.Wait()
+				running.Wait()
 			}
 		}
 	}
-	cells.Wait()
+	preparing.Wait()
+	for i, plane := range run.planes {
+		running.Go(func() { plane.suffer(i) })
+	}
+	running.Wait()
+	for _, plane := range run.planes {
+		_ = plane.Kill() // The next stage needs the CPU. A failed incident may have left nothing to kill.
+	}
+}
+
+// copies returns how many cells measure a column of a row.
+func (run run) copies(r row, s setup) int {
+	switch {
+	case !run.wants(r, s):
+		return 0
+	case r.isMedian:
+		return run.pace.copies
+	}
+	return 1
+}
+
+func (run run) measureCell(t *testing.T, r *result, s setup, number int, prepared func()) {
+	defer prepared() // A cell that fails early must not hold up the incidents.
+	t.Run(r.name+"/"+s.name, func(t *testing.T) {
+		c := run.newCell(t, r.row, s, number)
+		if r.prepare != nil {
+			r.prepare(c)
+		} else {
+			leaderAndFollower(c)
+		}
+		prepared()
+		o := c.measure()
+		r.addOutcome(s, o)
+		t.Log(r.describe(o))
+	})
 }
 
 func (c *cell) measure() outcome {
-	prepare := c.row.prepare
-	if prepare == nil {
-		prepare = leaderAndFollower
-	}
-	prepare(c)
 	if c.row.answer != nil {
-		return outcome{text: c.row.answer(c)}
+		return outcome{answer: c.row.answer(c)}
 	}
-	total := c.row.measure(c)
-	return outcome{cost: total, text: total.String(), history: c.history.String()}
+	return outcome{cost: c.row.measure(c), history: c.history.String()}
 }

@@ -1,6 +1,7 @@
 package baddays
 
 import (
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ type change struct {
 	replica int
 	kind    changeKind
 	epoch   uint64 // of a term that began; a Lease alone has none
+	object  string // It names the ConfigMap, if the change is about one.
 }
 
 type changeKind string
@@ -24,9 +26,14 @@ const (
 	gone        changeKind = "is gone" // for whatever reason
 	lostAPI     changeKind = "lost the API server"
 	regainedAPI changeKind = "has the API server again"
-	stalled     changeKind = "gets no answer to its request" // by its own report
-	answered    changeKind = "gets answers again"
+	reconciled  changeKind = "reconciled"
+	failed      changeKind = "failed to write"
+	sent        changeKind = "sent a request"
+	waits       changeKind = "waits for" // The user waits until any replica has reconciled the object.
 )
+
+// never is the wait of an object that is not reconciled.
+const never time.Duration = math.MaxInt64
 
 // cost is what a bad day has cost.
 type cost struct {
@@ -36,6 +43,12 @@ type cost struct {
 
 	hasStaleEpoch bool // a term began whose epoch did not exceed all earlier ones
 	wasNotReady   bool
+
+	// A row of the second table has these fields instead of noWork.
+	newObject, failingObject time.Duration
+	interruptions            int // It counts failed writes and broken watches.
+	requests                 int
+	remark                   string // The table shows it after the figures.
 }
 
 func (c cost) plus(other cost) cost {
@@ -51,17 +64,19 @@ func (c cost) plus(other cost) cost {
 // state is what the two replicas do at one moment.
 type state [2]replicaState
 
-type replicaState struct{ leads, isCutOff, isStalled bool }
+type replicaState struct{ leads, isCutOff, hasWritten bool }
 
-func (r replicaState) works() bool { return r.leads && !r.isCutOff && !r.isStalled }
+func (r replicaState) works() bool { return r.leads && !r.isCutOff && r.hasWritten }
 
 func (s *state) apply(c change) {
 	switch c.kind {
 	case began, stopped, gone:
 		s[c.replica].leads = c.kind == began
-		s[c.replica].isStalled = false
-	case stalled, answered:
-		s[c.replica].isStalled = c.kind == stalled
+		if c.kind == gone { // A process has one term, and its first write may be reported before the term is.
+			s[c.replica].hasWritten = false
+		}
+	case reconciled:
+		s[c.replica].hasWritten = true
 	case lostAPI, regainedAPI:
 		s[c.replica].isCutOff = c.kind == lostAPI
 	}
@@ -76,12 +91,13 @@ func tally(changes []change, from, to time.Time) cost {
 	var total cost
 	var s state
 	var highestEpoch uint64
+	waiting := make(map[string]bool)
 	for _, c := range changes {
 		if c.at.After(to) {
 			break
 		}
 		if passed := c.at.Sub(from); passed >= 0 {
-			if !s.works() {
+			if !s.works() || len(waiting) > 0 {
 				total.noWork += passed
 			}
 			if s[0].leads && s[1].leads {
@@ -97,6 +113,12 @@ func tally(changes []change, from, to time.Time) cost {
 		}
 		highestEpoch = max(highestEpoch, c.epoch)
 		s.apply(c)
+		switch c.kind {
+		case waits:
+			waiting[c.object] = true
+		case reconciled:
+			delete(waiting, c.object)
+		}
 	}
 	return total
 }
@@ -104,44 +126,44 @@ func tally(changes []change, from, to time.Time) cost {
 func TestTallyCountsOnlyTheTimeThatIsMeasured(t *testing.T) {
 	second := func(n int64) time.Time { return time.Unix(n, 0) }
 	for name, test := range map[string]struct {
-		changes []change // after replica 0 has begun to lead with epoch 7; seconds 10 to 60 are measured
+		changes []change // Replica 0 leads with epoch 7, and both replicas have written. Seconds 10 to 60 are measured.
 		want    cost
 	}{
 		"nothing happens": {},
 		"a handover": {
-			[]change{{second(20), 0, stopped, 0}, {second(20), 0, exited, 0}, {second(25), 1, began, 0}},
+			[]change{{second(20), 0, stopped, 0, ""}, {second(20), 0, exited, 0, ""}, {second(25), 1, began, 0, ""}},
 			cost{noWork: 5 * time.Second, exits: 1},
 		},
 		"an overlap, told out of order": {
-			[]change{{second(30), 0, stopped, 0}, {second(20), 1, began, 0}},
+			[]change{{second(30), 0, stopped, 0, ""}, {second(20), 1, began, 0, ""}},
 			cost{twoLeaders: 10 * time.Second},
 		},
 		"a leader without the API server still leads, and does no work": {
-			[]change{{second(20), 0, lostAPI, 0}, {second(30), 1, began, 0}, {second(32), 0, stopped, 0}},
+			[]change{{second(20), 0, lostAPI, 0, ""}, {second(30), 1, began, 0, ""}, {second(32), 0, stopped, 0, ""}},
 			cost{noWork: 10 * time.Second, twoLeaders: 2 * time.Second},
 		},
-		"a leader whose requests hang does no work": {
-			[]change{{second(20), 0, stalled, 0}, {second(30), 0, answered, 0}},
+		"nobody works while an object waits": {
+			[]change{{second(20), 0, waits, 0, "new"}, {second(25), 0, reconciled, 0, "old"}, {second(30), 0, reconciled, 0, "new"}},
 			cost{noWork: 10 * time.Second},
 		},
-		"a stall ends with its process": {
-			[]change{{second(20), 0, stalled, 0}, {second(30), 0, gone, 0}, {second(35), 0, began, 0}},
+		"a new process works from its first write": {
+			[]change{{second(20), 0, gone, 0, ""}, {second(30), 0, began, 0, ""}, {second(35), 0, reconciled, 0, "old"}},
 			cost{noWork: 15 * time.Second},
 		},
 		"a later term has a higher epoch": {
-			[]change{{second(20), 0, stopped, 0}, {second(20), 1, began, 8}},
+			[]change{{second(20), 0, stopped, 0, ""}, {second(20), 1, began, 8, ""}},
 			cost{},
 		},
 		"an epoch repeats, after a term without one": {
-			[]change{{second(20), 0, stopped, 0}, {second(20), 1, began, 0}, {second(30), 1, stopped, 0}, {second(30), 0, began, 7}},
+			[]change{{second(20), 0, stopped, 0, ""}, {second(20), 1, began, 0, ""}, {second(30), 1, stopped, 0, ""}, {second(30), 0, began, 7, ""}},
 			cost{hasStaleEpoch: true},
 		},
 		"a pause that is longer than the measurement": {
-			[]change{{second(5), 0, stopped, 0}, {second(5), 0, exited, 0}, {second(70), 1, began, 0}},
+			[]change{{second(5), 0, stopped, 0, ""}, {second(5), 0, exited, 0, ""}, {second(70), 1, began, 0, ""}},
 			cost{noWork: 50 * time.Second},
 		},
 	} {
-		changes := append([]change{{second(1), 0, began, 7}}, test.changes...)
+		changes := append([]change{{second(1), 0, began, 7, ""}, {second(1), 0, reconciled, 0, ""}, {second(1), 1, reconciled, 0, ""}}, test.changes...)
 		if got := tally(changes, second(10), second(60)); got != test.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
 		}

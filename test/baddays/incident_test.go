@@ -1,0 +1,124 @@
+//go:build envtest
+
+package baddays
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+	"sigs.k8s.io/controller-runtime/pkg/envtest"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/apiserver"
+)
+
+// incident happens to kube-apiserver or etcd itself. All rows with the same incident share one control plane.
+type incident struct {
+	happen func(*controlPlane) error // It returns when the incident is over.
+}
+
+// All incidents begin together. They end at different times, because a server that starts needs the CPU.
+var (
+	killedFor20s = killedFor(20 * time.Second)
+	killedFor45s = killedFor(45 * time.Second)
+	killedFor90s = killedFor(90 * time.Second)
+	etcdIsFull   = &incident{(*controlPlane).fillEtcd}
+	etcdRestored = &incident{(*controlPlane).restoreEtcd}
+)
+
+func killedFor(d time.Duration) *incident {
+	return &incident{func(p *controlPlane) error {
+		if err := p.Kill(); err != nil {
+			return err
+		}
+		p.pass(d)
+		return p.Restart()
+	}}
+}
+
+func (p *controlPlane) fillEtcd() error {
+	p.pass(25 * time.Second)
+	if err := p.RaiseNoSpace(); err != nil {
+		return err
+	}
+	// A work queue retries after about 20 s, 41 s and 82 s, at any pace. The alarm ends just after one of these retries.
+	p.pass(max(45*time.Second, 23*time.Second*(leaseDuration/time.Second)/(p.leaseDuration/time.Second)))
+	return p.ClearNoSpace()
+}
+
+func (p *controlPlane) restoreEtcd() error {
+	if err := p.Snapshot(p.snapshotDir); err != nil {
+		return err
+	}
+	// The restored etcd must not catch up with the informers while the row lasts.
+	if err := p.AdvanceRevision(1000); err != nil {
+		return err
+	}
+	p.wait(leaseDuration)
+	if err := p.Kill(); err != nil {
+		return err
+	}
+	p.pass(15 * time.Second)
+	if err := p.Restore(p.snapshotDir); err != nil {
+		return err
+	}
+	return p.Restart()
+}
+
+// controlPlane is the kube-apiserver and etcd of one incident. Operators reach it without a proxy.
+type controlPlane struct {
+	*apiserver.Server
+	pace
+	kubeconfig  string
+	snapshotDir string
+
+	over      chan struct{} // It is closed when the fields below are set.
+	from, end time.Time
+	err       error
+}
+
+// newControlPlane gives the operators their rights by RBAC. Unlike system:masters, they can then be refused by a server that starts.
+func newControlPlane(t *testing.T, pace pace) *controlPlane {
+	const name = "operator"
+	p := &controlPlane{
+		Server: apiserver.StartFor(t), pace: pace, over: make(chan struct{}),
+		kubeconfig: filepath.Join(t.TempDir(), "kubeconfig"), snapshotDir: t.TempDir(),
+	}
+	user, err := p.AddUser(envtest.User{Name: name}, nil)
+	must(t, err)
+	kubeconfig, err := user.KubeConfig()
+	must(t, err)
+	must(t, os.WriteFile(p.kubeconfig, kubeconfig, 0o600))
+	api, err := kubernetes.NewForConfig(p.Config)
+	must(t, err)
+	_, err = api.RbacV1().ClusterRoleBindings().Create(t.Context(), &rbacv1.ClusterRoleBinding{
+		ObjectMeta: metav1.ObjectMeta{Name: name},
+		Subjects:   []rbacv1.Subject{{Kind: rbacv1.UserKind, Name: name}},
+		RoleRef:    rbacv1.RoleRef{Kind: "ClusterRole", Name: "cluster-admin"},
+	}, metav1.CreateOptions{})
+	must(t, err)
+	return p
+}
+
+func (p *controlPlane) suffer(i *incident) {
+	defer close(p.over)
+	p.from = time.Now()
+	p.err = i.happen(p)
+	p.end = time.Now()
+}
+
+// awaitIncident waits until the row's incident is over.
+func (c *cell) awaitIncident() (from, end time.Time) {
+	select {
+	case <-c.plane.over:
+	case <-time.After(2 * patience):
+		c.t.Fatal("the incident does not end")
+	}
+	must(c.t, c.plane.err)
+	c.t.Logf("the incident lasted from %s to %s", c.plane.from.Format(clockFormat), c.plane.end.Format(clockFormat))
+	return c.plane.from, c.plane.end
+}
