@@ -48,6 +48,9 @@ func (r *reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	if err := r.client.Get(ctx, request.NamespacedName, &object); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
+	if object.Namespace == largeNamespace {
+		return ctrl.Result{}, nil
+	}
 	patch := fmt.Appendf(nil, `{"data": {"reconciled": %q}}`, time.Now().Format(time.RFC3339Nano))
 	if err := r.client.Patch(ctx, &object, client.RawPatch(types.MergePatchType, patch)); err != nil {
 		report(change{at: time.Now(), kind: failed, object: request.Name})

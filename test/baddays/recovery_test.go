@@ -59,6 +59,7 @@ func recoveryOfTheFollower(c *cell) cost {
 	return c.recovery(from, end)
 }
 
+// recoveryWithRequests also counts the requests after floodWindow, because a restarted operator starts its informers later.
 func recoveryWithRequests(c *cell) cost {
 	from, end := c.awaitIncident()
 	total := c.recovery(from, end)
@@ -66,7 +67,8 @@ func recoveryWithRequests(c *cell) cost {
 	time.Sleep(time.Until(after))
 	inOutage, afterOutage := c.history.count(sent, from, end), c.history.count(sent, end, after)
 	total.requests = inOutage + afterOutage
-	total.remark = fmt.Sprintf("%d requests in the outage and %d in the next %.0f s", inOutage, afterOutage, floodWindow.Seconds())
+	total.remark = fmt.Sprintf("%d requests in the outage, %d in the next %.0f s, %d later",
+		inOutage, afterOutage, floodWindow.Seconds(), c.history.count(sent, after, time.Now()))
 	return total
 }
 

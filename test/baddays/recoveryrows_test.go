@@ -90,4 +90,14 @@ var recoveryRows = []row{
 		stage: timed, isInPod: true, variant: variant{IsWarm: true, CachesSecrets: true},
 		measure: recoveryDespite(leaderCrashesWithASlowCache), limit: &limit{newObject: 2 * time.Second, hasNoExit: true},
 	},
+
+	// The cache is large. Times count from the signal.
+	{
+		name: "large-cold", title: "SIGTERM with 20 000 objects of 1 KiB", stage: large,
+		variant: variant{HasManyObjects: true}, measure: recoveryFromSIGTERM,
+	},
+	{
+		name: "large-warm", title: "SIGTERM with 20 000 objects of 1 KiB, and the follower is warm", stage: large,
+		variant: variant{HasManyObjects: true, IsWarm: true}, measure: recoveryFromSIGTERM,
+	},
 }

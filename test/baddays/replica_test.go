@@ -35,6 +35,7 @@ type replica struct {
 	probeAddr  string
 	kubeconfig string
 	log        *os.File
+	pid        atomic.Int64
 	instances  atomic.Int32 // It counts the processes that have run in this Pod.
 
 	toAPI, toRedis *redistest.Proxy
@@ -165,6 +166,7 @@ func (r *replica) runOnce(ctx context.Context) (signal syscall.Signal, _ error) 
 	if err != nil {
 		return 0, err
 	}
+	r.pid.Store(int64(p.Pid()))
 	var throttling sync.WaitGroup
 	if r.cell.row.hasCPULimit {
 		throttling.Go(func() { _ = p.Throttle(ctx, cpuQuota, cpuPeriod) }) // until the process exits

@@ -46,6 +46,7 @@ const (
 	incidents               // These follow the crowd, since their servers need the CPU to restart.
 	timed                   // after the crowd, since milliseconds matter
 	alone                   // one cell at a time, since it needs the CPU
+	large                   // These start side by side, and are measured one at a time.
 	throughout              // beside all other stages, since it takes as long as they do together
 )
 

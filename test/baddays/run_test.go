@@ -65,12 +65,13 @@ type run struct {
 	pace    pace
 	wants   func(row, setup) bool
 	planes  map[*incident]*controlPlane // These belong to the current stage.
+	turn    *sync.Mutex                 // A cell of the stage large holds it to measure. The stage holds it until all cells are prepared.
 }
 
 func (run run) measure(t *testing.T, results []*result) {
 	var background sync.WaitGroup
 	background.Go(func() { run.measureStage(t, results, throughout) })
-	for _, s := range []stage{crowd, incidents, timed, alone} {
+	for _, s := range []stage{crowd, incidents, timed, alone, large} {
 		run.measureStage(t, results, s)
 	}
 	background.Wait()
@@ -85,6 +86,11 @@ func (run run) measureStage(t *testing.T, results []*result, now stage) {
 			run.planes[r.incident] = newControlPlane(t, run.pace)
 		}
 	}
+	if now == large && len(results) > 0 {
+		createManyObjects(t, run.cluster)
+	}
+	run.turn = new(sync.Mutex)
+	run.turn.Lock()
 	var running, preparing sync.WaitGroup
 	for _, r := range results {
 		for _, s := range setups {
@@ -100,6 +106,7 @@ func (run run) measureStage(t *testing.T, results []*result, now stage) {
 		}
 	}
 	preparing.Wait()
+	run.turn.Unlock()
 	for i, plane := range run.planes {
 		running.Go(func() { plane.suffer(i) })
 	}
@@ -130,6 +137,10 @@ func (run run) measureCell(t *testing.T, r *result, s setup, number int, prepare
 			leaderAndFollower(c)
 		}
 		prepared()
+		if r.stage == large {
+			run.turn.Lock()
+			defer run.turn.Unlock()
+		}
 		o := c.measure()
 		r.addOutcome(s, o)
 		t.Log(r.describe(o))

@@ -22,6 +22,7 @@ type variant struct {
 	HasRateLimiter  bool // The rest.Config has a RateLimiter.
 	CachesSecrets   bool // The manager fills a cache of Secrets before its election starts, as it does for an index.
 	ReportsRequests bool // The operator reports each attempt to send a request.
+	HasManyObjects  bool // The controller watches largeNamespace too.
 	MoreInformers   int  // The controller watches this many empty namespaces too.
 }
 
@@ -45,6 +46,9 @@ func (v *variant) cacheOptions(namespace string) cache.Options {
 	namespaces := map[string]cache.Config{namespace: {}}
 	for i := range v.MoreInformers {
 		namespaces[fmt.Sprint("empty-", i)] = cache.Config{}
+	}
+	if v.HasManyObjects {
+		namespaces[largeNamespace] = cache.Config{}
 	}
 	return cache.Options{DefaultNamespaces: namespaces}
 }
