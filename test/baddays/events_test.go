@@ -49,9 +49,12 @@ func outageComesAndGoes(c *cell) {
 	}
 }
 
-func redisRestartsAfter503s(c *cell) {
-	during(time.Minute, balancerHasNoServer)(c)
-	redisRestartsEmpty(c)
+func redisRestartsAfter503s(gap time.Duration) func(*cell) {
+	return func(c *cell) {
+		during(time.Minute, balancerHasNoServer)(c)
+		c.wait(gap)
+		redisRestartsEmpty(c)
+	}
 }
 
 // objectMeetsHangingConnections creates an object at the start of the fault, because work can resume before its end.

@@ -43,7 +43,7 @@ func (c *cell) costSince(from time.Time) cost { return tally(c.history.all(), fr
 // costOfTheCPULimit has no aftermath, because the limit never ends.
 func costOfTheCPULimit(c *cell) cost {
 	from := time.Now()
-	c.pass(time.Minute)
+	c.pass(40 * time.Second)
 	return c.costSince(from)
 }
 

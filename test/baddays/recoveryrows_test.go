@@ -60,7 +60,13 @@ var recoveryRows = []row{
 	},
 	{
 		name: "balancer-and-redis", title: "503s for 60 s, and Redis restarts empty as they end",
-		measure: recoveryAfter(redisRestartsAfter503s), hasPeriodicObject: true, limit: worksAtOnce,
+		measure: recoveryAfter(redisRestartsAfter503s(0)), hasPeriodicObject: true,
+		// The leader exits if it loses Redis before it has renewed the Lease again, because it then holds neither store.
+		limit: &limit{newObject: 2 * time.Second, failingObject: 7 * time.Second},
+	},
+	{
+		name: "balancer-then-redis", title: "503s for 60 s, and Redis restarts empty 5 s later",
+		measure: recoveryAfter(redisRestartsAfter503s(5 * time.Second)), hasPeriodicObject: true, limit: worksAtOnce,
 	},
 	{
 		name: "webhook-hangs", title: "a webhook with `failurePolicy: Ignore` hangs for 60 s, so writes take 10.02 s",
