@@ -12,7 +12,7 @@ import (
 // releaseFor releases the lease of a holder that is dead, if it still has it. Unlike Unlock it ends no lock delay: the caller cannot
 // know that a delay waits for this holder alone.
 func (w *Witness) releaseFor(ctx context.Context, ttl time.Duration, r wire.Request, dead Holder) error {
-	s, err := w.m.read(ctx, w.key, prepareRead(w.key))
+	s, err := w.m.read(ctx, w.key, nil, prepareRead(w.key))
 	if err != nil {
 		return err
 	}

@@ -80,18 +80,16 @@ func (l *lease) prepareDelayed(c *transport.Command, script *wire.Script, args .
 
 // prepareRenewal makes c the renewal of l for a TTL of ms. With a lock delay it sets the timer as well.
 func (l *lease) prepareRenewal(c *transport.Command, ms wire.Arg, timer time.Duration) {
-	c.Replicated = !l.exchange.request().IsSecondary
-	server := l.exchange.boundServer()
-	if server == "" && !l.witness.mayRecord(c.Node) {
+	if term := l.exchange.request().Copy; term != nil {
+		l.witness.prepare(c, wire.RenewCopy, l.ttl, "", l.exchange, l.tokenArg, ms, term.Epoch)
+		return
+	}
+	c.Replicated = true
+	if !l.witness.mayRecord(c.Node) {
 		c.CallScript(wire.Renew, []wire.Arg{l.keyArg}, l.tokenArg, ms)
 		return
 	}
 	keys, timerMS := []wire.Arg{l.keyArg, l.witness.keys[wire.TimerKey]}, wire.Milliseconds(wire.TimerKeep+timer)
-	if server != "" {
-		c.CallScript(wire.RenewOnServer, keys, l.tokenArg, ms, timerMS, server, wire.AskInfo)
-		c.NeedsInfo = true
-		return
-	}
 	c.CallScript(wire.Renew, keys, l.tokenArg, ms, timerMS)
 	c.Again = l.renewWithoutTimer
 }

@@ -99,6 +99,9 @@ func (a *acquisition) OnReply(c *transport.Command, v any, err error) {
 	if err == nil && (g.ok || report.Unconfirmed) {
 		err = c.Unconfirmed()
 	}
+	if err == nil {
+		err = a.t.lease.exchange.checkPlace(report)
+	}
 	if err != nil || !g.ok || !a.m.cfg.RestartGuard {
 		a.recordGrant(c.Node, g, err)
 		return

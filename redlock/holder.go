@@ -33,7 +33,7 @@ const MaxTTL = wire.Forever
 // Holder returns who holds the lease at key. It reports held only if a majority of the nodes has the same acquisition. If too
 // few nodes answer, it returns a *QuorumError that is ErrInconclusive.
 func (m *Manager) Holder(ctx context.Context, key string) (h Holder, held bool, err error) {
-	s, err := m.read(ctx, key, prepareRead(key))
+	s, err := m.read(ctx, key, nil, prepareRead(key))
 	if err != nil {
 		return Holder{}, false, err
 	}
@@ -41,8 +41,8 @@ func (m *Manager) Holder(ctx context.Context, key string) (h Holder, held bool, 
 	return h, held, nil
 }
 
-// read reads the lease at key from every node, until a majority has the same acquisition, or no majority can.
-func (m *Manager) read(ctx context.Context, key string, prepare func(*peer, *transport.Command)) (*readingTally, error) {
+// read reads the lease at key from every node, until a majority has the same acquisition, or no majority can. x may be nil.
+func (m *Manager) read(ctx context.Context, key string, x *exchange, prepare func(*peer, *transport.Command)) (*readingTally, error) {
 	if key == "" {
 		return nil, invalid("key", `""`, "a lease needs a name")
 	}
@@ -55,6 +55,9 @@ func (m *Manager) read(ctx context.Context, key string, prepare func(*peer, *tra
 		report, _ := wire.ParseReport(a.value)
 		if a.value = report.Result; report.Unconfirmed { // the caller must come again soon, to begin the delay
 			a.err = ph.commands[a.node].Unconfirmed()
+		}
+		if a.err == nil {
+			a.err = x.checkPlace(report)
 		}
 		r, err := parseReading(a)
 		return s.count(a.node, r, err) != quorum.Undecided

@@ -1,7 +1,6 @@
 package redlock
 
 import (
-	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -27,7 +26,8 @@ func init() {
 		ReleaseFor: func(ctx context.Context, w *Witness, ttl time.Duration, r wire.Request, dead Holder) error {
 			return w.releaseFor(ctx, ttl, r, dead)
 		},
-		Floor:     func(w *Witness) uint64 { return max(w.memory.Highest(), w.m.clockFloor()) },
+		Locate:    func(l *Lock) (wire.Place, error) { return l.exchange.locate() },
+		Floor:     func(w *Witness) uint64 { return max(soundOrZero(w.memory.Highest()), w.m.clockFloor()) },
 		Subscribe: func(w *Witness, wake func()) hook.Subscription { return w.m.subscribe(w.key, wake) },
 		RefusesUser: func(err error) bool {
 			return transport.IsUnauthenticated(err) || transport.IsForbidden(err)
@@ -40,14 +40,15 @@ type exchange struct {
 	mu      sync.Mutex
 	asked   wire.Request
 	answers wire.Result
+	reports []*wire.Report // A copy keeps the latest one of each node.
 
 	skippedUntil time.Time // when the lock delays end that a copy has skipped; zero until a node has answered it
 }
 
 func (m *Manager) newExchange(r wire.Request) *exchange {
 	x := &exchange{asked: r}
-	if m.Mode() == ModeRedlock {
-		x.answers.Server = wire.Majority
+	if r.Copy != nil {
+		x.reports = make([]*wire.Report, len(m.peers))
 	}
 	return x
 }
@@ -79,25 +80,52 @@ func (x *exchange) change(f func()) {
 	}
 }
 
-// noteReport takes the answer of a node. The first one names the server: a later one is that of a release.
-func (x *exchange) noteReport(script *wire.Script, r wire.Report) {
+// noteReport takes the answer of a node.
+func (x *exchange) noteReport(node int, script *wire.Script, r wire.Report) {
 	x.change(func() {
 		if until := time.Now().Add(r.Delay); script == wire.CopyTerm && until.After(x.skippedUntil) {
 			x.skippedUntil = until
 		}
 		x.answers.Better = max(x.answers.Better, r.Better)
-		x.answers.Counter = max(x.answers.Counter, r.Counter)
 		x.answers.Reserved = x.answers.Reserved || r.Reserved
-		x.answers.Server = cmp.Or(x.answers.Server, r.ReplID)
+		if x.reports != nil && !x.hasMovedLocked(r) {
+			latest := r
+			x.reports[node] = &latest
+		}
 	})
 }
 
-// boundServer returns the only server on which the lease may be renewed, or "" for any.
-func (x *exchange) boundServer() string {
-	if !x.request().IsSecondary || x.result().Server == wire.Majority {
-		return ""
+// hasMoved reports whether r is from another server than the one that has granted a copy. The copy does not count there, even if it was
+// replicated. On Redlock a node may restart, because the others still have the copy.
+func (x *exchange) hasMoved(r wire.Report) (hasMoved bool) {
+	x.change(func() { hasMoved = x.hasMovedLocked(r) })
+	return hasMoved
+}
+
+func (x *exchange) hasMovedLocked(r wire.Report) bool {
+	return len(x.reports) == 1 && x.reports[0] != nil && x.reports[0].RunID != r.RunID
+}
+
+func (x *exchange) locate() (wire.Place, error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return wire.Locate(x.reports, x.asked.Copy.Epoch)
+}
+
+// checkPlace returns an error if the Request does not count the node that has sent r.
+func (x *exchange) checkPlace(r wire.Report) error {
+	if place := x.request().Place; place != nil {
+		return place.Check(r)
 	}
-	return x.result().Server
+	return nil
+}
+
+// soundOrZero drops a counter that is damaged. Where another store keeps the epochs, nobody should remember or restore it.
+func soundOrZero(counter uint64) uint64 {
+	if counter > wire.MaxSoundCounter {
+		return 0
+	}
+	return counter
 }
 
 // margin returns by how much the timer of a lock delay outlasts its TTL.

@@ -35,7 +35,7 @@ func (m *Manager) RequestHandover(ctx context.Context, key, successor string) er
 	if err := m.checkReady(ctx); err != nil {
 		return failed(opRequestRelease, key, err)
 	}
-	s, err := m.read(ctx, key, prepareRead(key))
+	s, err := m.read(ctx, key, nil, prepareRead(key))
 	if err != nil {
 		return err
 	}

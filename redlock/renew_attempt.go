@@ -62,6 +62,11 @@ func (a *renewAttempt) OnReply(c *transport.Command, v any, err error) {
 	if transport.IsWrongType(err) {
 		v, err = nil, nil // there is a key of another type: the lease is gone
 	}
+	if report, isOfCopy := wire.ParseReport(v); isOfCopy {
+		if v = report.Result; a.t.lease.exchange.hasMoved(report) {
+			v = nil
+		}
+	}
 	if v == int64(2) { // renewed, and its release is requested
 		a.t.noteReleaseRequest()
 		v = int64(1)

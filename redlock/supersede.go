@@ -36,7 +36,7 @@ func (m *Manager) Supersede(ctx context.Context, key, counterKey string, token u
 	if counterKey == "" {
 		return false, invalid("counterKey", `""`, "the counter needs a key")
 	}
-	s, err := m.read(ctx, key, prepareRead(key))
+	s, err := m.read(ctx, key, nil, prepareRead(key))
 	if err != nil {
 		return false, err
 	}

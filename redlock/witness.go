@@ -53,7 +53,7 @@ func (w *Witness) holder(ctx context.Context, ttl time.Duration, x *exchange) (h
 	}
 	defer w.leave()
 	highest := w.noteToken(0) // before the read, whose answer may be late
-	s, err := w.m.read(ctx, w.key, func(_ *peer, c *transport.Command) {
+	s, err := w.m.read(ctx, w.key, x, func(_ *peer, c *transport.Command) {
 		c.Retryable, c.Replicated = true, true
 		w.prepare(c, wire.Read, ttl, "", x)
 	})
@@ -61,7 +61,9 @@ func (w *Witness) holder(ctx context.Context, ttl time.Duration, x *exchange) (h
 		return Holder{}, false, err
 	}
 	h, held = s.holder()
-	w.noteToken(h.FencingToken)
+	if !x.request().IsSecondary {
+		w.noteToken(h.FencingToken)
+	}
 	x.change(func() { x.answers.Requested = s.isRequested() })
 	if w.counterKey == "" || x.request().IsSecondary {
 		return h, held, nil
@@ -121,6 +123,7 @@ func (w *Witness) prepare(c *transport.Command, script *wire.Script, ttl time.Du
 	e.Entry, e.Margin, e.Request = entry, x.margin(&w.m.cfg), x.request()
 	if e.Request.IsSecondary {
 		e.ConfirmedReplID, c.Replicated = wire.AnyReplID, false
+		e.Known = 0 // A counter must show where a term has been, so a node gets back only what it has had.
 	}
 	c.CallScript(wire.Delayed[script], w.keys[:keys], slices.Concat(args, e.Args())...)
 	c.NeedsInfo = true
@@ -128,12 +131,14 @@ func (w *Witness) prepare(c *transport.Command, script *wire.Script, ttl time.Du
 		r, ok := wire.ParseReport(v)
 		if ok {
 			w.noteReport(c.Node, r, keys, e.Request.IsSecondary)
-			x.noteReport(script, r)
+			x.noteReport(c.Node, script, r)
 		}
 		switch {
 		case r.Unconfirmed && r.ReplID != "" && c.Replicated && c.Unconfirmed() == nil:
 			w.memory.NoteConfirmed(c.Node, r.ReplID)
 		case w.noteForbidden(c.Node, keys, err):
+		case e.Request.Place != nil: // The plain script would not say which server has answered.
+			return false
 		case (script == wire.Read || script == wire.Release) && transport.IsReply(err) && transport.NotExecuted(err):
 			c.Again, c.NeedsInfo = nil, false // a full server, or a slot that moves, still allows the plain script
 			c.CallScript(script, w.keys[:1], args...)
@@ -147,7 +152,11 @@ func (w *Witness) prepare(c *transport.Command, script *wire.Script, ttl time.Du
 }
 
 func (w *Witness) noteReport(node int, r wire.Report, keys witness.Keys, isSecondary bool) {
-	w.memory.NoteReport(node, r)
+	seen := r
+	if isSecondary {
+		seen.Counter = soundOrZero(r.Counter)
+	}
+	w.memory.NoteReport(node, seen)
 	if r.Restored {
 		w.m.logAside(w.log, "Raised a counter that Redis had lost", "key", w.counterKey, "node", node, "to", r.Counter)
 	}

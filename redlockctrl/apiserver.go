@@ -60,7 +60,10 @@ func canWork(monitor *kubeapi.Monitor, user func(context.Context) error) func(co
 		if err := monitor.CanWork(ctx); err != nil || user == nil {
 			return err
 		}
-		return user(ctx)
+		if err := user(ctx); err != nil {
+			return fmt.Errorf("Config.CanWork: %w", err)
+		}
+		return nil
 	}
 }
 

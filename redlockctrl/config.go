@@ -49,7 +49,7 @@ type Config struct {
 	// same requests for the Lease as before, and each follower also reads Redis once per RetryPeriod. While Redis is away, priorities,
 	// the history of terms and "redlock step-down" do not work. With Redlock, the leader lives on any majority of the servers.
 	//
-	// The leader relies on Redis only if it can tell one server from another. For that, the server must report its replication ID, and
+	// The leader relies on Redis only if it can tell one server from another. For that, the server must report its run ID, and
 	// the Redis user needs INFO and the keys that end in :term and :timer. Otherwise the leader logs what is missing. Handovers are then
 	// still fast, but an outage of the API server ends the term.
 	//
@@ -61,7 +61,8 @@ type Config struct {
 	// next leader must wait just as long if the leader and its Redis vanish together, for example with a node that they share.
 	//
 	// Replicas may have different values, because the leader writes its own on the Lease. The minimum is one LeaseDuration. Default: 8
-	// LeaseDurations, which is two minutes. It has no flag. See docs/operators.md#the-price.
+	// LeaseDurations, which is two minutes with the default durations. The flag is --leader-elect-redis-max-api-outage, and the variable
+	// is REDLOCK_MAX_API_OUTAGE. See docs/operators.md#the-price.
 	MaxAPIOutage time.Duration
 
 	// NoWaitForAPIServer lets every request fail at once during an outage of the API server. Informers and work queues then back off,
@@ -217,8 +218,8 @@ type Config struct {
 // of the RenewDeadline. So 60s gives 60s, 40s and 8s. Give the LeaseDuration in whole seconds, because a Kubernetes Lease keeps no
 // fractions. NewManager refuses durations that contradict each other.
 //
-// If your program has its own flag with one of these three names, or with that of the flag for Label, define it before BindFlags. Your
-// flag then keeps its meaning, and the variable still gives the setting.
+// If your program has its own flag with one of these three names, or with that of the flag for Label or MaxAPIOutage, define it before
+// BindFlags. Your flag then keeps its meaning, and the variable still gives the setting.
 func (c *Config) BindFlags(flags *flag.FlagSet) {
 	c.setDefaults()
 	name := cmp.Or(c.FlagName, "leader-elect-redis")

@@ -19,6 +19,7 @@ import (
 // durations are those that flags and variables give. The others are zero.
 type durations struct {
 	lease, renew, retry duration
+	maxOutage           duration
 }
 
 // duration is a value, and what the user calls it.
@@ -43,6 +44,8 @@ func (d *durations) settings() []durationSetting {
 			usage: "`duration` for which a leader tries to renew its lease"},
 		{target: &d.retry, name: "retry-period", least: time.Millisecond,
 			usage: "`duration` between two renewals"},
+		{target: &d.maxOutage, name: "max-api-outage", least: time.Millisecond,
+			usage: "`duration` for which a leader goes on without the API server, and the longest wait for the next one (default 8 lease durations)"},
 	}
 }
 
@@ -77,21 +80,27 @@ func (d *durations) readEnvironment() error {
 	return nil
 }
 
-// applyDurations puts the durations of flags and variables into o. Without any, it leaves o as it is.
-func (c Config) applyDurations(o *manager.Options) error {
+// applyDurations puts the durations of flags and variables into c and o. Without any, it leaves them as they are.
+func (c *Config) applyDurations(o *manager.Options) error {
 	if c.durations == (durations{}) {
 		return nil
 	}
 	d := c.durations.completedBy(*o)
+	hasRedis := len(c.Redis.Addresses) > 0
+	outage := cmp.Or(d.maxOutage, duration{c.MaxAPIOutage, "Config.MaxAPIOutage"})
+	if hasRedis && outage.value > 0 && outage.value < d.lease.value {
+		return fmt.Errorf("%v, and %v: the lease duration must not be longer", d.lease, outage)
+	}
+	c.MaxAPIOutage = outage.value
+	if c.durations == (durations{maxOutage: d.maxOutage}) {
+		return nil
+	}
 	if err := d.check(); err != nil {
 		return err
 	}
-	hasRedis := len(c.Redis.Addresses) > 0
-	switch stored := d.lease.value.Truncate(time.Second); {
-	case !hasRedis && o.LeaderElection && stored <= d.renew.value: // a follower could take over from a leader that still works
+	stored := d.lease.value.Truncate(time.Second)
+	if !hasRedis && o.LeaderElection && stored <= d.renew.value { // a follower could take over from a leader that still works
 		return fmt.Errorf("%v, of which a Kubernetes Lease keeps %v, and %v: give a lease duration in whole seconds", d.lease, stored, d.renew)
-	case hasRedis && c.MaxAPIOutage > 0 && c.MaxAPIOutage < d.lease.value:
-		return fmt.Errorf("%v, and Config.MaxAPIOutage is %v: the lease duration must not be longer", d.lease, c.MaxAPIOutage)
 	}
 	o.LeaseDuration, o.RenewDeadline, o.RetryPeriod = &d.lease.value, &d.renew.value, &d.retry.value
 	return nil

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	eventsPerTerm  = 2 // "became leader" and "stopped leading"
+	eventsPerTerm  = 3 // a warning, "became leader" and "stopped leading"
 	eventTimeout   = 10 * time.Second
 	lastEventGrace = 100 * time.Millisecond // for which an event may delay the end of the manager
 )

@@ -17,6 +17,7 @@ import (
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/internal/electorhook"
 	"github.com/ndyakov/go-redlock/internal/kubeapi"
+	"github.com/ndyakov/go-redlock/internal/kubelease"
 	"github.com/ndyakov/go-redlock/internal/leadermetrics"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -94,11 +95,12 @@ type Manager struct {
 //
 // The manager serves the metrics of the election with its others: see docs/operating.md#metrics.
 //
-// It records the events "became leader" and "stopped leading", which needs the right to create events. Without that right it logs one
-// line, and works as usual.
+// It records the events "became leader" and "stopped leading", and the warning WaitingForLeader. That needs the right to create events.
+// Without that right it logs one line, and works as usual.
 //
 // The election logs to the manager's logger, under the name "redlock". go-redis logs there too, as "redlock.go-redis". It has one
-// logger for all its clients in the process, so that includes your own clients. To choose another, call redis.SetLogger in main.
+// logger for all its clients in the process, so that includes your own clients. To choose another, call redis.SetLogger in main. With
+// OrLease its lines about failed connections have level 1, because the election reports an outage of Redis itself.
 func (c Config) NewManager(cluster *rest.Config, o manager.Options) (*Manager, error) {
 	m := new(Manager)
 	if err := m.build(c, cluster, o); err != nil {
@@ -160,7 +162,7 @@ func (m *Manager) buildOnRedis(c Config, cluster *rest.Config, o manager.Options
 	if c.Redis.Manager.Logger.IsZero() {
 		c.Redis.Manager.Logger = logger
 	}
-	logRedisTo(logger.WithName("go-redis"))
+	logRedisTo(logger.WithName("go-redis"), c.OrLease)
 	if m.Redis, err = connect.Open(c.Redis); err != nil {
 		return err
 	}
@@ -193,8 +195,7 @@ func (m *Manager) buildOnRedis(c Config, cluster *rest.Config, o manager.Options
 	if m.Manager, err = manager.New(cluster, o); err != nil {
 		return err
 	}
-	logger.Info("Electing in Redis", "redis", m.Redis.String(), "lease", m.Lock.Describe(),
-		"volatile", c.Redis.Manager.Volatile, "orLease", c.OrLease, "andLease", c.AndLease, "priority", lock.Priority)
+	m.logElection(c, lock)
 	if c.StopTimeout > 0 {
 		err = m.AddHealthzCheck(checkName, m.Lock.Check)
 	}
@@ -204,6 +205,28 @@ func (m *Manager) buildOnRedis(c Config, cluster *rest.Config, o manager.Options
 	last := predecessor{lock: lock, released: leadermetrics.NewReleasedEpoch(m.Lock.Describe())}
 	m.collectors = [...]prometheus.Collector{m.Lock.Collector(), last.released}
 	return errors.Join(err, m.Add(m.Lock), m.Add(last), m.AddReadyzCheck(checkName, m.ready.check))
+}
+
+// logElection logs the first line, by which a reader knows what to expect of an outage and of a crash.
+func (m *Manager) logElection(c Config, lock resourcelock.Config) {
+	proof := "yes"
+	switch {
+	case c.NoProofOfDeath:
+		proof = "no: it is turned off"
+	case !m.elector.HasProofOfDeath():
+		proof = "no: this process does not see the termination log of a container in a Pod"
+	}
+	logger := lock.Logger.WithValues("redis", m.Redis.String(), "lease", m.Lock.Describe(), "leaseDuration", lock.LeaseDuration.String(),
+		"proofOfDeath", proof, "volatile", c.Redis.Manager.Volatile, "priority", lock.Priority)
+	switch {
+	case c.OrLease:
+		logger.Info("Electing with a Kubernetes Lease; Redis carries the leader through an outage of the API server",
+			"maxAPIOutage", kubelease.MaxOutage(lock.MaxAPIOutage, lock.LeaseDuration).String())
+	case c.AndLease:
+		logger.Info("Electing with a Kubernetes Lease and Redis; the leader needs both")
+	default:
+		logger.Info("Electing in Redis alone")
+	}
 }
 
 func (m *Manager) lockConfig(c Config, o manager.Options, logger logr.Logger) resourcelock.Config {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"regexp"
 	"sync/atomic"
 
 	"github.com/go-logr/logr"
@@ -17,10 +18,22 @@ func init() {
 	redis.SetLogger(redisLogger{log.New(os.Stderr, "redis: ", log.LstdFlags|log.Lshortfile)})
 }
 
-// redisLog is the logger of the latest manager on Redis, or nil.
-var redisLog atomic.Pointer[logr.Logger]
+// redisLog is that of the latest manager on Redis, or nil.
+var redisLog atomic.Pointer[redisTarget]
 
-func logRedisTo(logger logr.Logger) { redisLog.Store(&logger) }
+type redisTarget struct {
+	logger logr.Logger
+
+	// reportsOutages says that the election logs when Redis is away. go-redis would repeat that twice a second.
+	reportsOutages bool
+}
+
+func logRedisTo(logger logr.Logger, reportsOutages bool) {
+	redisLog.Store(&redisTarget{logger, reportsOutages})
+}
+
+// aboutOutage matches the formats with which go-redis reports each failed attempt to reach a server.
+var aboutOutage = regexp.MustCompile(`failed to dial|discarding bad PubSub connection|^sentinel: .*failed`)
 
 type redisLogger struct {
 	standard *log.Logger // as go-redis has by default
@@ -28,7 +41,11 @@ type redisLogger struct {
 
 func (l redisLogger) Printf(_ context.Context, format string, v ...any) {
 	line := fmt.Sprintf(format, v...)
-	if logger := redisLog.Load(); logger != nil {
+	if target := redisLog.Load(); target != nil {
+		logger := target.logger
+		if target.reportsOutages && aboutOutage.MatchString(format) {
+			logger = logger.V(1)
+		}
 		logger.WithCallDepth(1).Info(line)
 		return
 	}

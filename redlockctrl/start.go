@@ -52,13 +52,25 @@ func (m *Manager) Start(ctx context.Context) error {
 		}
 		defer metrics.Registry.Unregister(c)
 	}
-	return m.runUntilLoss(ctx)
+	leading := m.Lock.BaseContext()
+	return explainLoss(leading, m.runUntilLoss(ctx, leading))
+}
+
+// explainLoss adds the reason for a loss to the manager's error, which is often the last line that a process logs.
+func explainLoss(leading context.Context, err error) error {
+	t := candidate.From(leading)
+	if err == nil || t.Lease == nil || !errors.Is(context.Cause(leading), candidate.ErrLost) {
+		return err
+	}
+	if why := t.WhyLost(); why != nil && !errors.Is(err, why) {
+		return fmt.Errorf("%w: %v", err, why)
+	}
+	return err
 }
 
 // runUntilLoss runs the manager. That skips its GracefulShutdownTimeout only when its elector gives up, which is long after we know
 // of a loss. So it is left to stop by itself then.
-func (m *Manager) runUntilLoss(ctx context.Context) error {
-	leading := m.Lock.BaseContext()
+func (m *Manager) runUntilLoss(ctx, leading context.Context) error {
 	stopped := make(chan error, 1)
 	go func() { stopped <- m.Manager.Start(ctx) }()
 	select {

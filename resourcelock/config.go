@@ -42,7 +42,8 @@ type Config struct {
 	// client-go does not tell. Defaults to 2s, or less with a LeaseDuration of 10s or less.
 	RetryPeriod time.Duration
 
-	// EventRecorder receives the events that client-go records on a Lease object. Defaults to none.
+	// EventRecorder receives the events that client-go records on a Lease object. With OrLease it also receives the warning
+	// WaitingForLeader. Defaults to none.
 	EventRecorder rl.EventRecorder
 
 	// Logger receives changes of terms (level 0) and details (level 1), with the keys "lease" and "identity". Defaults to no

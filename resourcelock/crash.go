@@ -11,9 +11,11 @@ import (
 	"github.com/ndyakov/go-redlock/internal/kubelease"
 )
 
+func (m managerLock) HasProofOfDeath() bool { return m.candidate.Instance().ID != "" }
+
 // EndCrashedTerm uses a proof of death before the elector runs. After a failure the elector's first read tries again.
 func (m managerLock) EndCrashedTerm(ctx context.Context) {
-	if m.candidate.Instance().ID != "" {
+	if m.HasProofOfDeath() {
 		m.store.endCrashedTerm(ctx)
 	}
 }

@@ -45,6 +45,7 @@ type leaseStore struct {
 	follower pair.Follower
 	notedAt  time.Time             // up to which the follower has let time pass
 	object   *coordinationv1.Lease // of the last read; nil if there is none
+	mark     kubelease.Mark        // of the last Lease that was read
 	epoch    uint64                // the highest that the Lease has had
 	leader   candidate.Holder      // the last that the Lease has named
 	began    time.Time             // in the writes that have failed, but may have been executed; zero without any
@@ -190,7 +191,7 @@ func (s *leaseStore) noteLease(object *coordinationv1.Lease) {
 	default:
 		s.leader.LeaderTransitions = metadataOf(object).LeaderTransitions
 	}
-	s.epoch = max(s.epoch, kubelease.Epoch(object))
+	s.epoch, s.mark = max(s.epoch, kubelease.Epoch(object)), kubelease.MarkOf(object)
 	s.follower.NoteLease(lease)
 }
 

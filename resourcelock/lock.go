@@ -120,6 +120,10 @@ func (l *Lock) RecordEvent(s string) {
 			t.abandon()
 		}
 	}
+	l.recordEvent(corev1.EventTypeNormal, "LeaderElection", l.cfg.Identity+" "+s)
+}
+
+func (l *Lock) recordEvent(kind, reason, message string) {
 	if l.cfg.EventRecorder == nil {
 		return
 	}
@@ -132,7 +136,7 @@ func (l *Lock) RecordEvent(s string) {
 			lease.ObjectMeta = *object.ObjectMeta.DeepCopy()
 		}
 	}
-	l.cfg.EventRecorder.Eventf(lease, corev1.EventTypeNormal, "LeaderElection", "%s", l.cfg.Identity+" "+s)
+	l.cfg.EventRecorder.Eventf(lease, kind, reason, "%s", message)
 }
 
 // wrap adds the election and the candidate to an error.

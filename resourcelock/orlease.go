@@ -13,6 +13,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kubelease"
 	"github.com/ndyakov/go-redlock/internal/pair"
+	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
 // orLeaseStore elects with Config.OrLease. Package pair tells the rules and decides; this file carries out the steps of a follower,
@@ -22,6 +23,8 @@ type orLeaseStore struct {
 	sighting  candidate.Sighting // of the last read of Redis
 	redisErr  error              // likewise
 	freeSince time.Time          // this candidate may take the Lease; zero if it may not
+
+	redisLog, waitLog outageLog
 }
 
 // The stores, as logs and metrics name them.
@@ -33,6 +36,7 @@ func newOrLeaseStore(l *Lock) (store, error) {
 		return nil, err
 	}
 	s := &orLeaseStore{leaseStore: base}
+	l.candidate.LeaseName = cmp.Or(l.cfg.OrLease.Name, l.cfg.Name)
 	base.readRedis = s.follow
 	for _, name := range []string{leaseName, redisName} {
 		l.metrics.AddStore(l.candidate.Election, name, func() bool {
@@ -64,6 +68,7 @@ func (s *orLeaseStore) follow(ctx context.Context) (mayTake bool, again time.Dur
 	case pair.Ask:
 		s.askToStepDown(ctx)
 	}
+	s.logWait()
 	if s.follower.Next() == pair.Take {
 		left := s.yieldTimeLeft()
 		return left <= 0, left, nil
@@ -117,10 +122,11 @@ func (s *orLeaseStore) sight(ctx context.Context) {
 	if lease.Server != "" { // so a server without a record of that term has lost it
 		s.candidate.NoteTerm(0)
 	}
-	sighting, err := s.candidate.Sight(ctx, s.delayDuration(), !lease.NeedsRedis)
-	if err != nil && s.redisErr == nil && !errors.Is(err, context.Canceled) {
-		s.info("Redis cannot be read; following the Kubernetes Lease alone", "reason", err.Error())
+	sighting, err := s.candidate.Sight(ctx, s.delayDuration(), s.request())
+	if lease.Server != "" {
+		err = cmp.Or(s.checkMark(sighting.Holder), err)
 	}
+	s.logRedis(err)
 	s.sighting, s.redisErr = sighting, err
 
 	shown := pair.HasOther
@@ -131,13 +137,11 @@ func (s *orLeaseStore) sight(ctx context.Context) {
 		shown = pair.Free
 	case s.isLeader(sighting.Holder):
 		shown = pair.HasLeader
-	}
-	server := s.markOf(sighting.Server)
-	if sighting.Counter < lease.Epoch { // the term was never here: this is another database, or Redlock on other nodes
-		server = ""
+	case lease.Server != "" && sighting.HolderIdentity == candidate.UnknownHolder: // This is a proof, or the copy with damaged metadata.
+		shown = pair.Unknown
 	}
 	s.passTime()
-	s.follower.NoteRedis(shown, server)
+	s.follower.NoteRedis(shown, lease.Server)
 	if shown != pair.HasLeader { // the ranks of another cluster are not ours to compare
 		sighting.Holder = candidate.Holder{}
 	}
@@ -146,13 +150,39 @@ func (s *orLeaseStore) sight(ctx context.Context) {
 	}
 }
 
-// markOf returns how a mark names a server. It has the election too, whose name in Redis may change in a rollout.
-func (s *orLeaseStore) markOf(server string) string { return server + " " + s.candidate.Election }
+// request returns what a follower adds to its reads and proofs. With a mark, only the nodes in its Place count.
+func (s *orLeaseStore) request() wire.Request {
+	switch lease, place := s.follower.Lease, s.mark.Place; {
+	case lease.NeedsRedis:
+		return wire.Request{}
+	case lease.Server != "":
+		return s.candidate.Secondary(&place)
+	default:
+		return s.candidate.Secondary(nil)
+	}
+}
+
+// checkMark returns an error if what this follower reads says nothing about the marked copy, even in its Place.
+func (s *orLeaseStore) checkMark(h candidate.Holder) error {
+	switch quorum := s.cfg.Manager.Quorum(); {
+	case s.mark.Election != s.candidate.Election:
+		return fmt.Errorf("the leader's election has the name %q in Redis, and this replica's has %q", s.mark.Election, s.candidate.Election)
+	case quorum < s.mark.Quorum:
+		return fmt.Errorf("a majority of the leader's Redis nodes is %d, and one of this replica's is only %d", s.mark.Quorum, quorum)
+	case h.HolderIdentity == candidate.UnknownHolder && h.TTL > s.follower.Lease.LeaseDuration:
+		return fmt.Errorf("the key %s holds no term, and does not expire like one: delete it", s.candidate.Keys.Lease)
+	default:
+		return nil
+	}
+}
 
 // isLeader reports whether h is the term that the Lease has named last.
 func (s *orLeaseStore) isLeader(h candidate.Holder) bool {
 	if s.follower.Lease.NeedsRedis { // a follower may have written its own name since
 		return h.Epoch == s.follower.Lease.Epoch
+	}
+	if s.follower.Lease.Server != "" && s.mark.Names(h) {
+		return true
 	}
 	return h.HolderIdentity == s.leader.HolderIdentity && h.AcquireTime.Equal(s.leader.AcquireTime)
 }
@@ -160,10 +190,10 @@ func (s *orLeaseStore) isLeader(h candidate.Holder) bool {
 func (s *orLeaseStore) prove(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout(s.longestWait()))
 	defer cancel()
-	server, err := s.candidate.Prove(ctx, s.delayDuration(), !s.follower.Lease.NeedsRedis)
+	err := s.candidate.Prove(ctx, s.delayDuration(), s.request())
 	s.passTime()
 	if err == nil {
-		s.follower.NoteProof(s.markOf(server))
+		s.follower.NoteProof(s.follower.Lease.Server)
 	} else if !candidate.IsContended(err) {
 		s.redisErr = err
 	}
@@ -243,6 +273,7 @@ func (s *orLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) (
 		won.ReleasedEpoch = s.epoch
 	}
 	s.epoch, s.freeSince = claim.Epoch, time.Time{}
+	s.redisLog, s.waitLog = outageLog{}, outageLog{}
 	t := newOrLeaseTerm(s, won, holding, claim, sent)
 	won.Lease = t
 	if s.redisErr == nil { // so that the work finds its term in Redis
@@ -254,11 +285,4 @@ func (s *orLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) (
 	}
 	t.start()
 	return &term{Term: won, abandon: t.abandon}, nil
-}
-
-// outageFactor is the default of Config.MaxAPIOutage, in LeaseDurations.
-const outageFactor = 8
-
-func (s *orLeaseStore) maxOutage(ttl time.Duration) time.Duration {
-	return max(ttl, cmp.Or(s.cfg.MaxAPIOutage, outageFactor*min(ttl, kubelease.MaxDuration/outageFactor)))
 }

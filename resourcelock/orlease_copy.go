@@ -44,6 +44,24 @@ func (t *orLeaseTerm) extendCopy(c *candidate.Copy) error {
 		t.noteRequest()
 	default:
 	}
+	if err != nil {
+		return err
+	}
+	return t.locate(c)
+}
+
+// locate records where the copy is, for the next mark. It returns an error if no follower could get a proof there. A server without an
+// ID is no error, because users may choose that.
+func (t *orLeaseTerm) locate(c *candidate.Copy) error {
+	place, err := c.Locate()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case err == nil:
+		t.place = &place
+	case errors.Is(err, wire.ErrNoID) && t.place == nil:
+		return nil
+	}
 	return err
 }
 
@@ -89,16 +107,15 @@ func (t *orLeaseTerm) storeCopy(timeout time.Duration) error {
 		return err
 	}
 	t.mu.Lock()
-	t.copy, t.copies = stored, t.copies+1
+	t.copy, t.copies, t.place = stored, t.copies+1, nil
 	isFirst := t.copies == 1
 	t.mu.Unlock()
 	held, _ := stored.Context(context.Background()) // it ends with the copy
 	context.AfterFunc(held, func() { t.Held() })
-	if stored.Server == "" && isFirst {
-		t.store.info("Redis does not tell its ID, so this term lasts only while the Kubernetes Lease does; " +
-			"the user needs +info, and INFO must show master_replid or run_id")
+	if _, err := stored.Locate(); errors.Is(err, wire.ErrNoID) && isFirst {
+		t.store.info("Redis does not tell its ID, so this term lasts only while the Kubernetes Lease does", "reason", err.Error())
 	}
-	return nil
+	return t.locate(stored)
 }
 
 // checkForOtherTerm returns an error while Redis has another term, and for two RetryPeriods after that. In that time the followers in

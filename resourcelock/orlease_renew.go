@@ -71,9 +71,19 @@ func (t *orLeaseTerm) Extend(ctx context.Context, _ time.Duration) error {
 		case <-t.life.Done():
 			return t.Err()
 		case <-ctx.Done():
-			return errors.Join(redlock.ErrInconclusive, ctx.Err(), t.problem(leaseName))
+			return t.renewalError(ctx.Err())
 		}
 	}
+}
+
+// renewalError returns the error of a renewal whose context has ended.
+func (t *orLeaseTerm) renewalError(ended error) error {
+	if errors.Is(ended, context.Canceled) {
+		return inconclusive{ended}
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return inconclusive{t.explainFailure()}
 }
 
 func (t *orLeaseTerm) leaseValidUntil() boottime.Instant {
@@ -115,7 +125,7 @@ func (t *orLeaseTerm) writeLease(apiHasAnswered bool) error {
 	case err == nil && t.renewing.Err() == nil && !t.checkValidity().IsZero():
 		manager := t.store.cfg.Manager
 		t.leaseUntil = sent.Add(manager.Validity(claim.LeaseDuration))
-		if t.mayBeMarked = claim.Server != ""; t.mayBeMarked {
+		if t.mayBeMarked = claim.Mark != nil; t.mayBeMarked {
 			t.markUntil = sent.Add(manager.Validity(claim.Stated))
 		}
 	}
@@ -132,7 +142,8 @@ func (t *orLeaseTerm) prepareWrite(apiHasAnswered bool) (kubelease.Claim, error)
 	}
 	t.setMark(t.nextMark(apiHasAnswered))
 	if t.marked != pair.NoCopy {
-		claim.Server, claim.Stated, t.mayBeMarked = t.store.markOf(t.copy.Server), t.maxOutage, true
+		claim.Mark = &kubelease.Mark{Place: *t.place, Election: t.term.Election, Holder: t.term.Holder().HolderIdentity}
+		claim.Stated, t.mayBeMarked = t.maxOutage, true
 	}
 	return claim, t.renewing.Err() // the term may have depended on the last mark
 }
@@ -140,7 +151,7 @@ func (t *orLeaseTerm) prepareWrite(apiHasAnswered bool) (kubelease.Claim, error)
 // nextMark returns the copy that the next write names. The caller holds t.mu.
 func (t *orLeaseTerm) nextMark(apiHasAnswered bool) pair.Copy {
 	leader := pair.Leader{Marked: t.marked, RedisAnswers: t.problems[redisName] == nil, APIHasAnswered: apiHasAnswered}
-	if t.copy != nil && t.copy.Server != "" && t.copy.Held() {
+	if t.copy != nil && t.place != nil && t.copy.Held() {
 		leader.Held = t.copies
 	}
 	return leader.NextMark()
@@ -159,23 +170,4 @@ func (t *orLeaseTerm) problem(store string) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.problems[store]
-}
-
-// noteProblem notes the result of a renewal. It logs when the leader begins to live on one store, and when it has both again.
-func (t *orLeaseTerm) noteProblem(store string, err error) (hasChanged bool) {
-	if t.renewing.Err() != nil {
-		return false
-	}
-	t.mu.Lock()
-	before := t.problems[store]
-	t.problems[store] = err
-	t.mu.Unlock()
-	hasChanged = (err == nil) != (before == nil) || errors.Is(err, errRedisTaken) && !errors.Is(before, errRedisTaken)
-	switch {
-	case hasChanged && err != nil:
-		t.store.info("Lost one store; the term lasts while the other holds", "store", store, "epoch", t.term.Epoch, "reason", err.Error())
-	case hasChanged:
-		t.store.info("Took a store back", "store", store, "epoch", t.term.Epoch)
-	}
-	return hasChanged
 }

@@ -41,19 +41,22 @@ type orLeaseTerm struct {
 	leaseUntil, markUntil boottime.Instant
 	expiry                *time.Timer
 	copy                  *candidate.Copy // the latest; nil if it has been released
+	place                 *wire.Place     // where a follower could last prove the end of that copy; nil if nowhere
 	copies, marked        pair.Copy       // the number of the latest copy, and of that in the last write that was sent
 	mayBeMarked           bool            // until a write without a mark is confirmed
 	metadata              string          // for the next copy
 	problems              map[string]error
+	outages               map[string]outageLog
 	isAsked               bool // Redis has brought a request to step down
 	isReleased            bool
 }
 
 func newOrLeaseTerm(s *orLeaseStore, won *candidate.Term, holding *kubelease.Holding, claim kubelease.Claim, sent boottime.Instant) *orLeaseTerm {
 	t := &orLeaseTerm{
-		store: s, term: won, holding: holding, claim: claim, maxOutage: s.maxOutage(claim.LeaseDuration), metadata: won.FirstMetadata(),
+		store: s, term: won, holding: holding, claim: claim, metadata: won.FirstMetadata(),
+		maxOutage:  kubelease.MaxOutage(s.cfg.MaxAPIOutage, claim.LeaseDuration),
 		leaseUntil: sent.Add(s.cfg.Manager.Validity(claim.LeaseDuration)),
-		lost:       make(chan struct{}), problems: make(map[string]error),
+		lost:       make(chan struct{}), problems: make(map[string]error), outages: make(map[string]outageLog),
 		leaseIsDue: newSignal(), redisIsDue: newSignal(), hasNews: newSignal(),
 	}
 	t.life, t.end = context.WithCancelCause(context.Background())
@@ -84,22 +87,18 @@ func (t *orLeaseTerm) checkValidity() time.Time {
 		v.Mark, v.Copy = t.markUntil.Time().Sub(now), t.copy.ValidUntil().Sub(now)
 	}
 	if v.Left() <= 0 {
-		t.lose(t.explainExpiry(v))
+		t.lose(t.explainExpiry())
 		return time.Time{}
 	}
 	t.expiry.Reset(v.Left())
 	return now.Add(v.Left())
 }
 
-func (t *orLeaseTerm) explainExpiry(v pair.Validity) candidate.Loss {
-	leaseErr := t.problems[leaseName]
-	switch {
-	case leaseErr == nil:
-		return candidate.Loss{Reason: redlock.LossExpired, Why: errors.New("its validity is over")}
-	case v.Copy > 0:
-		leaseErr = fmt.Errorf("the API server has confirmed nothing for MaxAPIOutage, %v: %w", t.maxOutage, leaseErr)
+func (t *orLeaseTerm) explainExpiry() candidate.Loss {
+	if t.problems[leaseName] == nil {
+		return candidate.Loss{Reason: redlock.LossExpired, Why: errors.New("its validity is over: the process was paused, or no store has answered")}
 	}
-	return candidate.Loss{Reason: redlock.LossUnreachable, Why: errors.Join(leaseErr, t.problems[redisName])}
+	return candidate.Loss{Reason: redlock.LossUnreachable, Why: t.explainFailure()}
 }
 
 // lose ends the term as lost, unless it has ended. The caller holds t.mu.
@@ -191,7 +190,7 @@ func (t *orLeaseTerm) Release(ctx context.Context, reason redlock.EndReason, end
 	case errors.Is(cause, redlock.ErrLockLost):
 		return cause
 	case leaseErr != nil && redisErr != nil:
-		return fmt.Errorf("%w: %w", redlock.ErrInconclusive, leaseErr)
+		return inconclusive{leaseErr}
 	default:
 		return nil
 	}

@@ -169,7 +169,7 @@ func TestOrLeaseIsSupersededAlsoWithoutRedis(t *testing.T) {
 	})
 }
 
-func TestOrLeaseNamesTheLeaderOfAnotherClusterOnce(t *testing.T) {
+func TestOrLeaseNamesTheLeaderOfAnotherClusterOnceAMinute(t *testing.T) {
 	inCluster(t, func(t *testing.T, c cluster) {
 		other := newCluster(t, c.redis)
 		first := other.start("first")
@@ -181,7 +181,7 @@ func TestOrLeaseNamesTheLeaderOfAnotherClusterOnce(t *testing.T) {
 			t.Fatalf("a term has ended: %v, %v", context.Cause(first.work), context.Cause(a.work))
 		}
 		lines := a.linesWith("Redis")
-		if len(lines) != 1 || !strings.Contains(lines[0], "first") {
+		if len(lines) != 2 || !strings.Contains(lines[0], "first") {
 			t.Errorf("the log has %q", lines)
 		}
 	})

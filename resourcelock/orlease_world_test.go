@@ -27,11 +27,13 @@ type cluster struct {
 // withIDs gives the servers an ID, which miniredis lacks.
 func (s servers) withIDs() servers { return s.withID("e1") }
 
-func (s servers) withID(id string) servers {
+func (s servers) withID(id string) servers { return s.withInfo("master_replid:" + id) }
+
+func (s servers) withInfo(lines ...string) servers {
 	for _, m := range s {
 		m.Server().SetPreHook(func(p *server.Peer, command string, _ ...string) bool {
 			if command == "INFO" {
-				p.WriteBulk("master_replid:" + id + "\r\n")
+				p.WriteBulk(strings.Join(lines, "\r\n") + "\r\n")
 			}
 			return command == "INFO"
 		})

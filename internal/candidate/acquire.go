@@ -91,7 +91,7 @@ func (c *Candidate) newTerm(a *Attempt, began time.Time, isCopy bool) *Term {
 	t.metadata.AcquireTime = began.Truncate(time.Second) // as others read it
 	t.metadata.Advertised, t.metadata.Rank, t.metadata.Ranked = c.cfg.Advertise, c.Rank(), !c.isJob
 	t.metadata.Instance = c.Instance()
-	t.metadata.IsCopy = isCopy && t.metadata.Instance.ID != ""
+	t.metadata.IsCopy = isCopy
 	t.published <- t.metadata
 	return t
 }

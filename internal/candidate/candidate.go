@@ -63,6 +63,9 @@ type Candidate struct {
 	Health   *health.Monitor // nil without a HealthCheck; see StartChecks
 	Metrics  Metrics         // may be set before the first attempt
 
+	// LeaseName names the Kubernetes Lease that decides the terms, if one does. It may be set before the first read.
+	LeaseName string
+
 	cfg        Config
 	isJob      bool
 	counterKey string   // "" without epochs
@@ -105,7 +108,10 @@ func newCandidate(cfg Config, isJob bool) *Candidate {
 	}
 	c.witness = cfg.Manager.NewWitness(c.Keys.Lease, c.counterKey, cfg.Logger)
 	c.Health = health.New(health.Config{Check: cfg.HealthCheck, Period: cfg.RetryPeriod, Threshold: cfg.FailureThreshold, Logger: cfg.Logger})
-	c.ability = health.New(health.Config{Check: cfg.CanWork, Period: cfg.RetryPeriod, Threshold: cfg.FailureThreshold, Logger: cfg.Logger, Name: "CanWork"})
+	c.ability = health.New(health.Config{
+		Check: cfg.CanWork, Period: cfg.RetryPeriod, Threshold: cfg.FailureThreshold, Logger: cfg.Logger,
+		Fails: "This candidate cannot work at present", Recovers: "This candidate can work again",
+	})
 	return c
 }
 

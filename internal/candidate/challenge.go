@@ -33,14 +33,14 @@ type Sighting struct {
 
 // Contend is Read for a candidate that wants to lead: Sight, and then Challenge.
 func (c *Candidate) Contend(ctx context.Context, leaseDuration time.Duration) (Holder, error) {
-	s, err := c.Sight(ctx, leaseDuration, false)
+	s, err := c.Sight(ctx, leaseDuration, wire.Request{})
 	c.Challenge(ctx, s, leaseDuration)
 	return s.Holder, err
 }
 
-// Sight reads the lease, and makes the rank of this candidate known. wire.Request explains isSecondary.
-func (c *Candidate) Sight(ctx context.Context, leaseDuration time.Duration, isSecondary bool) (Sighting, error) {
-	request := wire.Request{Rank: c.Rank().score(), HasRank: true, Identity: c.Identity, IsSecondary: isSecondary}
+// Sight reads the lease, and makes the rank of this candidate known.
+func (c *Candidate) Sight(ctx context.Context, leaseDuration time.Duration, request wire.Request) (Sighting, error) {
+	request.Rank, request.HasRank, request.Identity = c.Rank().score(), true, c.Identity
 	return c.read(ctx, leaseDuration, request)
 }
 

@@ -59,8 +59,8 @@ func (c *Candidate) NoteCrash(dead Metadata) {
 	}
 	c.mu.Unlock()
 	if isNew {
-		c.Logger.Info("The last leader has crashed in this container: ending its term, and letting other candidates go first",
-			"leader", dead.HolderIdentity, "crashes", inARow, "for", holdBack.String())
+		c.Logger.Info("The last process in this container has ended without releasing its term: releasing it, and letting other candidates go first",
+			"leader", dead.HolderIdentity, "timesInARow", inARow, "for", holdBack.String())
 	}
 }
 

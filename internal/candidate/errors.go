@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/redis/go-redis/v9"
 
@@ -53,6 +54,17 @@ func RefusesUser(err error) bool { return anyNode(err, leases.RefusesUser) }
 // IsClosed reports whether the Manager or a client is closed.
 func IsClosed(err error) bool {
 	return errors.Is(err, redlock.ErrClosed) || anyNode(err, func(err error) bool { return errors.Is(err, redis.ErrClosed) })
+}
+
+// Explain returns the text of err for a person. With a single Redis it leaves out the count of votes.
+func Explain(err error) string {
+	var q *redlock.QuorumError
+	if errors.As(err, &q) && q.Required == 1 {
+		if _, ofNode, ok := strings.Cut(q.Error(), "; node 0: "); ok {
+			return ofNode
+		}
+	}
+	return err.Error()
 }
 
 // anyNode tests err, and the errors of its nodes.

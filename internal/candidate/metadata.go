@@ -24,9 +24,8 @@ type Metadata struct {
 	Rank
 	Ranked bool `json:"ranked,omitempty"` // its process knows of ranks; those of earlier formats have the zero Rank
 
-	// These are there only with a proof of death: see crash.go.
-	Instance Instance `json:"instance,omitzero"`
-	IsCopy   bool     `json:"copy,omitempty"` // another store has decided the term
+	Instance Instance `json:"instance,omitzero"` // only with a proof of death: see crash.go
+	IsCopy   bool     `json:"copy,omitempty"`    // another store has decided the term
 }
 
 // LeaseDuration returns the TTL of the lease after a renewal, rounded up to seconds. It is 0 for an UnknownHolder.

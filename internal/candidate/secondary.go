@@ -25,7 +25,7 @@ func (c *Candidate) NextEpoch(ctx context.Context, a Attempt) (uint64, error) {
 	case err != nil:
 		return 0, fmt.Errorf("reading the fence floor: %w", err)
 	case floor >= math.MaxInt64:
-		return 0, fmt.Errorf("the epoch after %d is too high: lower it in the FenceFloor, on the Lease or in Redis", floor)
+		return 0, fmt.Errorf("the epoch after %d is too high: lower it in the FenceFloor or on the Lease", floor)
 	default:
 		return floor + 1, nil
 	}
@@ -38,11 +38,16 @@ func (c *Candidate) NewTerm(a Attempt, epoch uint64, began time.Time, wasReserve
 	return t
 }
 
-// Copy is a term in Redis.
-type Copy struct {
-	InRedis
-	Server string // see wire.Result
+// Secondary returns the Request of such a driver. place may be nil.
+func (c *Candidate) Secondary(place *wire.Place) wire.Request {
+	return wire.Request{IsSecondary: true, LeaseName: c.LeaseName, Place: place}
 }
+
+// Copy is a term in Redis.
+type Copy struct{ InRedis }
+
+// Locate returns where a follower can prove the end of c, or why it could not.
+func (c *Copy) Locate() (wire.Place, error) { return leases.Locate(c.Lock) }
 
 // FirstMetadata returns the metadata with which t has begun, as Redis stores it.
 func (t *Term) FirstMetadata() string { return t.metadata.encode() }
@@ -52,25 +57,26 @@ func (t *Term) Copy(ctx context.Context, metadata string) (*Copy, error) {
 	if err := t.candidate.EndCrashedTerm(ctx, t.leaseDuration, true); err != nil { // Redis may have been away when this term began
 		return nil, err
 	}
-	request := wire.Request{Rank: t.rank().score(), HasRank: true, IsSecondary: true, Copy: &wire.Copy{Epoch: t.Epoch, Began: t.began}}
+	request := t.candidate.Secondary(nil)
+	request.Rank, request.HasRank, request.Copy = t.rank().score(), true, &wire.Copy{Epoch: t.Epoch, Began: t.began}
 	return t.candidate.copy(ctx, t.leaseDuration, metadata, request)
 }
 
-// Prove acquires the lease in Redis and releases it, and returns the server. No earlier term lives on that server any more.
-func (c *Candidate) Prove(ctx context.Context, ttl time.Duration, isSecondary bool) (server string, _ error) {
-	proof, err := c.copy(ctx, ttl, "", wire.Request{IsSecondary: isSecondary, Copy: &wire.Copy{Began: time.Now(), IsProof: true}})
+// Prove acquires the lease in Redis and releases it. No earlier term lives on the nodes that have counted any more.
+func (c *Candidate) Prove(ctx context.Context, ttl time.Duration, request wire.Request) error {
+	request.Copy = &wire.Copy{Began: time.Now(), IsProof: true}
+	proof, err := c.copy(ctx, ttl, "", request)
 	if err != nil {
-		return "", err
+		return err
 	}
 	_ = proof.Release(ctx, redlock.EndReleased, wire.Ending{Effect: wire.DropEntry}) // it is repeated in the background
-	return proof.Server, nil
+	return nil
 }
 
 func (c *Candidate) copy(ctx context.Context, ttl time.Duration, metadata string, request wire.Request) (*Copy, error) {
 	lock := c.newLock(&Attempt{LeaseDuration: ttl}, redlock.WithMetadata(metadata))
-	result, err := leases.Acquire(ctx, lock, lock.TryLock, request)
-	if err != nil {
+	if _, err := leases.Acquire(ctx, lock, lock.TryLock, request); err != nil {
 		return nil, err
 	}
-	return &Copy{InRedis{lock}, result.Server}, nil
+	return &Copy{InRedis{lock}}, nil
 }

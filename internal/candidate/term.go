@@ -38,7 +38,7 @@ type Term struct {
 	stopFollowing func()          // ends followAbility; nil without it
 
 	mu          sync.Mutex
-	unrenewed   bool        // the last renewal has failed
+	renewalErr  error       // of the last renewal, unless that was cancelled
 	steppedDown bool        // also if the work had been told to stop for another reason before
 	wasUnable   bool        // when the work was told to stop
 	toldAt      time.Time   // when the work was told to stop
@@ -78,7 +78,23 @@ func (t *Term) Begin(parent context.Context) context.Context {
 func (t *Term) NoteRenewal(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.unrenewed = err != nil && !errors.Is(err, context.Canceled)
+	if t.renewalErr = err; errors.Is(err, context.Canceled) {
+		t.renewalErr = nil
+	}
+}
+
+// WhyLost returns why the lease was lost, or else why its last renewal has failed, or nil.
+func (t *Term) WhyLost() error {
+	err := t.Lease.Err()
+	if loss := (Loss{}); errors.As(err, &loss) {
+		return loss.Why
+	}
+	if errors.Is(err, redlock.ErrLockLost) {
+		return err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.renewalErr
 }
 
 // Proclaim replaces the advertised value. Its errors are those of redlock.Lock.SetMetadata.
@@ -162,7 +178,7 @@ func (t *Term) End() (lost bool) {
 	if t.overdue != nil {
 		t.overdue.Stop()
 	}
-	unrenewed := t.unrenewed
+	unrenewed := t.renewalErr != nil
 	t.mu.Unlock()
 
 	err := t.Lease.Err()

@@ -11,6 +11,9 @@ import (
 type Lock interface {
 	rl.Interface
 
+	// HasProofOfDeath reports whether this process knows in which instance of a container it runs.
+	HasProofOfDeath() bool
+
 	// EndCrashedTerm uses a proof of death before the elector runs, which is only after the caches are filled.
 	EndCrashedTerm(context.Context)
 }

@@ -49,7 +49,9 @@ type Config struct {
 	Period    time.Duration               // and timeout
 	Threshold int                         // 0 for defaultThreshold
 	Logger    logr.Logger
-	Name      string // in the log; "" for "Health check"
+
+	// Fails and Recovers are the lines for the log. By default they speak of a health check.
+	Fails, Recovers string
 }
 
 // defaultThreshold is that of a probe in Kubernetes.
@@ -60,7 +62,7 @@ func New(cfg Config) *Monitor {
 	if cfg.Check == nil {
 		return nil
 	}
-	cfg.Name = cmp.Or(cfg.Name, "Health check")
+	cfg.Fails, cfg.Recovers = cmp.Or(cfg.Fails, "Health check fails"), cmp.Or(cfg.Recovers, "Health check passes again")
 	return &Monitor{cfg: cfg, recovered: newEvent(), unhealthy: newEvent()}
 }
 
@@ -117,9 +119,9 @@ func (m *Monitor) run(ctx context.Context) {
 		}
 		if ctx.Err() == nil && m.note(err) {
 			if err != nil {
-				m.cfg.Logger.Error(err, m.cfg.Name+" fails")
+				m.cfg.Logger.Error(err, m.cfg.Fails)
 			} else {
-				m.cfg.Logger.Info(m.cfg.Name + " passes again")
+				m.cfg.Logger.Info(m.cfg.Recovers)
 			}
 		}
 		<-period.Done()

@@ -23,6 +23,9 @@ type Leases[Lock, Witness, Holder any] struct {
 	// ReleaseFor releases the lease of a holder that a Read has shown, and that is dead for certain. It touches no other term.
 	ReleaseFor func(ctx context.Context, w Witness, ttl time.Duration, r wire.Request, dead Holder) error
 
+	// Locate returns where the copy of a term is, by the latest answers to its acquisition and its renewals.
+	Locate func(l Lock) (wire.Place, error)
+
 	// Floor returns the number that the next fencing token must exceed, by what w has seen, and by the clock with Config.Volatile.
 	Floor func(w Witness) uint64
 

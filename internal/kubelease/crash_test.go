@@ -36,7 +36,7 @@ func TestLeaseOfACrashedLeaderIsReleasedAsItsHolderWouldHave(t *testing.T) {
 	for _, isOrLease := range []bool{true, false} {
 		var server leaseserver.Server
 		c := New(Config{Client: &leaseserver.Client{Server: &server}, Namespace: "default", Name: "web", Identity: "a", Durations: durations})
-		claim := Claim{Began: time.Now(), Epoch: 7, LeaseDuration: time.Minute, Instance: instance, IsOrLease: isOrLease, Server: "redis"}
+		claim := Claim{Began: time.Now(), Epoch: 7, LeaseDuration: time.Minute, Instance: instance, IsOrLease: isOrLease, Mark: &Mark{Election: "default/web"}}
 		holding, _, err := c.Take(t.Context(), nil, claim)
 		if err != nil {
 			t.Fatal(err)

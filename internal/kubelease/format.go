@@ -34,8 +34,9 @@ type termNote struct {
 	RenewTime metav1.MicroTime `json:"renewTime"` // differs from that of the Lease after a write of another kind
 
 	// These are the mark.
-	Redis                string `json:"redis,omitempty"`
-	LeaseDurationSeconds int32  `json:"leaseDurationSeconds,omitempty"`
+	Redis                string    `json:"redis,omitempty"`
+	LeaseDurationSeconds int32     `json:"leaseDurationSeconds,omitempty"`
+	Copy                 *copyNote `json:"copy,omitempty"`
 }
 
 func readNote(object *coordinationv1.Lease) (note termNote) {
@@ -58,7 +59,7 @@ type Claim struct {
 	Instance      candidate.Instance
 
 	IsOrLease bool
-	Server    string        // that has the copy of the term; "" for no mark
+	Mark      *Mark         // nil for none
 	Stated    time.Duration // if it differs from the LeaseDuration
 }
 
@@ -137,8 +138,9 @@ func (c *Client) held(over *coordinationv1.Lease, claim Claim) *coordinationv1.L
 
 func addNote(object *coordinationv1.Lease, claim Claim) {
 	note := termNote{Epoch: Epoch(object), RenewTime: *object.Spec.RenewTime}
-	if claim.Server != "" {
-		note.Redis, note.LeaseDurationSeconds = claim.Server, seconds(claim.LeaseDuration)
+	if claim.Mark != nil {
+		note.setMark(*claim.Mark)
+		note.LeaseDurationSeconds = seconds(claim.LeaseDuration)
 	}
 	annotate(object, TermAnnotation, note)
 }
@@ -153,7 +155,7 @@ func annotate[Note termNote | instanceNote](object *coordinationv1.Lease, key st
 
 // released returns the Lease that replaces over when its term is released.
 func (c *Client) released(over *coordinationv1.Lease, claim Claim) *coordinationv1.Lease {
-	claim.Server, claim.Stated, claim.Instance = "", time.Second, candidate.Instance{}
+	claim.Mark, claim.Stated, claim.Instance = nil, time.Second, candidate.Instance{}
 	next := c.held(over, claim)
 	next.Spec.HolderIdentity = ptr.To("")
 	return next
@@ -161,6 +163,14 @@ func (c *Client) released(over *coordinationv1.Lease, claim Claim) *coordination
 
 // MaxDuration is the longest duration that a Lease can state.
 const MaxDuration = math.MaxInt32 * time.Second
+
+// outageFactor is the default of MaxAPIOutage, in LeaseDurations.
+const outageFactor = 8
+
+// MaxOutage returns the duration that a marked Lease states. configured is 0 for the default.
+func MaxOutage(configured, leaseDuration time.Duration) time.Duration {
+	return max(leaseDuration, cmp.Or(configured, outageFactor*min(leaseDuration, MaxDuration/outageFactor)))
+}
 
 func seconds(d time.Duration) int32 { return int32(math.Ceil(min(d, MaxDuration).Seconds())) }
 

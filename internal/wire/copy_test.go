@@ -23,9 +23,15 @@ func TestCopiesOfTermsThatAnotherStoreHasDecided(t *testing.T) {
 		{name: "a proof keeps a reservation", before: free + " timer=for:b/3s", call: "prove B",
 			after: "lease=B:0:/10s " + free + " timer=for:b/3s", reply: "0"},
 		{name: "a delay refuses a proof", before: delayed, call: "prove B", reply: "4000, delay 4s"},
-		{name: "a copy is renewed on its server", before: leading + " timer=A/K+4s", call: "renew-on A e1",
-			after: renewed + " timer=A/K+10s", reply: "1"},
-		{name: "and on no other", before: leading + " timer=A/K+4s", call: "renew-on A e2", reply: "0"},
+		{name: "a copy is renewed", before: leading + " timer=A/K+4s", call: "renew-copy A", after: renewed + " timer=A/K+10s", reply: "1"},
+		{name: "only by its holder", before: leading + " timer=A/K+4s", call: "renew-copy B", reply: "0"},
+		{name: "its renewal moves a delay", before: leading + " timer=N::delay_server/K+4s", call: "renew-copy A",
+			after: renewed + " timer=N::delay_server/K+10s", reply: "1"},
+		{name: "its renewal restores the counter", before: "lease=A:9:/4s", call: "renew-copy A", noRights: true,
+			after: "lease=A:9:/10s counter=9", reply: "1"},
+		{name: "a follower names its Lease", before: free, call: "read", caller: Evidence{Request: Request{LeaseName: "x", Rank: 5, HasRank: true}},
+			after: free + ":ranks:5:lease:x", reply: "[ -2]"},
+		{name: "a term of Redis alone removes that name", before: free + ":lease:x", call: "acquire B", after: begun, reply: "10"},
 	} {
 		t.Run(s.name, func(t *testing.T) { synctest.Test(t, s.run) })
 	}

@@ -70,7 +70,7 @@ type Evidence struct {
 func (e Evidence) Args() []Arg {
 	return []Arg{
 		e.Entry, NewToken(), Milliseconds(e.TTL), e.Seen, e.SeenReplID, max(e.Known, e.Seen), string(e.Expect), e.ConfirmedReplID,
-		Milliseconds(e.Margin), e.Request.rank(), e.Request.HasYielded, e.Request.Identity, e.Request.KeepsTimer, AskInfo,
+		Milliseconds(e.Margin), e.Request.rank(), e.Request.HasYielded, e.Request.Identity, e.Request.KeepsTimer, e.Request.LeaseName, AskInfo,
 	}
 }
 
@@ -90,6 +90,10 @@ type Report struct {
 
 	Better   int  // see Result
 	Reserved bool // likewise
+
+	// These two are exact only for a Request with a LeaseName.
+	RunID     string
+	IsReplica bool
 }
 
 var reasons = map[string]string{
@@ -101,7 +105,7 @@ var reasons = map[string]string{
 }
 
 // reportFields is the length of the list that report in lib/delay.lua returns.
-const reportFields = 10
+const reportFields = 12
 
 // ParseReport reads the reply of a script in Delayed. Any other reply becomes the Result, and ParseReport reports false.
 func ParseReport(reply Reply) (Report, bool) {
@@ -113,6 +117,7 @@ func ParseReport(reply Reply) (Report, bool) {
 	text := func(i int) string { s, _ := fields[i].(string); return s }
 	r := Report{Result: fields[0], Restored: number(4) == 1, ReplID: text(6), Unconfirmed: number(7) == 1}
 	r.Better, r.Reserved = int(number(8)), number(9) == 1
+	r.RunID, r.IsReplica = text(10), number(11) == 1
 	if ms := number(1); ms > 0 {
 		timer := Decode(text(2))
 		r.Delay, r.Why, r.Nonce = TTL(ms), reasons[timer.Metadata], timer.Token

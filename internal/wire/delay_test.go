@@ -21,7 +21,7 @@ import (
 type scenario struct {
 	name         string
 	before       string
-	call         string // acquire, copy, prove, renew, release or read; then the token, and the identity or the server
+	call         string // acquire, copy, prove, renew, release or read; then the token, and the identity
 	caller       Evidence
 	noRights     bool   // for the record and the timer
 	info         string // further lines of INFO, which come first
@@ -100,8 +100,6 @@ var rules = map[string][]scenario{
 			info: "master_replid:00 run_id:f1 second_repl_offset:7", call: "read", reply: "[ -2]"},
 		{name: "stored zeros hide no loss", before: "counter=9 record=closed:9:10000:00:run:f0", info: "master_replid:00 run_id:f1", call: "read",
 			after: "counter=9 record=open:9:10000:f1:run:f1 timer=N::delay_server/K+10s", reply: "[ -2], delay 10s"},
-		{name: "a renewal on the server of the run ID", before: leading + " timer=A/K+4s", info: "master_replid:00 run_id:f1",
-			call: "renew-on A f1", after: renewed + " timer=A/K+10s", reply: "1"},
 	},
 	"outlast_address": {
 		{name: "a term", before: free, call: "acquire B", caller: Evidence{Margin: 7 * time.Second},
@@ -217,8 +215,8 @@ func (s scenario) command() (script *Script, keys []string, args []Arg) {
 		return Renew, []string{"lease", "timer"}, []Arg{token, 10_000, Milliseconds(TimerKeep) + 10_000}
 	case "acquire":
 		return Delayed[Acquire], keys, append([]Arg{token, 10_000, "", 0, ""}, e.Args()...)
-	case "renew-on":
-		return RenewOnServer, []string{"lease", "timer"}, []Arg{token, 10_000, Milliseconds(TimerKeep) + 10_000, words[2], AskInfo}
+	case "renew-copy":
+		return RenewCopy, keys, append([]Arg{token, 10_000, 9}, e.Args()...)
 	case "copy":
 		return CopyTerm, keys, append([]Arg{token, 10_000, "", 10, false}, e.Args()...)
 	case "prove":

@@ -17,6 +17,12 @@ type Request struct {
 	// down, and a lease is renewed only on the server that has granted it.
 	IsSecondary bool
 
+	// LeaseName names the Kubernetes Lease that is the other store.
+	LeaseName string
+
+	// Place makes a node that fails its Check count as one that has not answered. It may be nil.
+	Place *Place
+
 	// Copy makes an acquisition store a term that the other store has decided. It may be nil.
 	Copy *Copy
 
@@ -43,15 +49,10 @@ func (r Request) rank() string {
 
 // Result is what the nodes have answered to a Request.
 type Result struct {
-	Better    int    // better ranks that a node knows of; after an acquisition, only if they have refused it
-	Reserved  bool   // the lease is reserved for this candidate
-	Requested bool   // its holder has been asked to release it
-	Counter   uint64 // the highest that a node has
-	Server    string // the replication ID of the only node, or Majority; "" if the server has no ID
+	Better    int  // better ranks that a node knows of; after an acquisition, only if they have refused it
+	Reserved  bool // the lease is reserved for this candidate
+	Requested bool // its holder has been asked to release it
 }
-
-// Majority is the Result.Server of Redlock.
-const Majority = "majority"
 
 // Ending is what a candidate adds to a release, for the history.
 type Ending struct {

@@ -30,28 +30,28 @@ var (
 	Supersede      = load("78e3306a88a4ca30a035a3d48597d1829e6a1984", "lib/lease", "lib/counter", "supersede")
 	Probe          = load("66fea77b90c752b4eba755ff6b0e66659b29a823", "lib/counter", "probe")
 	Store          = load("1003407d232472fc495c6d3d07ee06d4015fb46d", "lib/lease", "store")
-	History        = load("d898031166910695e19636ab75715bca3ce3504c", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/history", "history")
+	History        = load("35d6940ce65b09c644996087e591fd439edd16b4", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/history", "history")
 	Uptime         = load("931e6b15f5342023550590ad340c9d8c289d9fbe", "uptime")
 
-	RenewOnServer = load("5f50a132c1ed59063648d6269b889e6da012faf7", "lib/lease", "lib/counter", "lib/timer", "lib/node", "same_server", "renew")
 	RaiseCounter  = load("b7317554b04395bb06b4f22530fc66b3cc3419b6", "lib/counter", "raise_counter")
 	MissingRights = load("7e69c9b34cdfc4e99e85cba8950417e6e5a7494f", "missing_rights")
 
-	delayedAcquire = load("e910a5d073eb42db0e361f011a8540b2060a2bdb", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_acquire")
-	CopyTerm       = load("7d50becd9d75972eba8c318b731418c3a50f315a", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "copy")
-	delayedRelease = load("d82ee8c43dccaccc8f0b6bb4d507e93bb5e82b74", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_release")
-	delayedRead    = load("c033181c2f1d9e3e5bd24321e274058b60519349", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "delayed_read")
+	delayedAcquire = load("40fd206b8c3a2b9ba946bab1ca20db1b11d4c1a9", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_acquire")
+	CopyTerm       = load("13850ece4684dd18bd29903f3cad4ff859cf56ac", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "copy")
+	RenewCopy      = load("1377426cb6004950a78c6bf52fa302bf569be1ad", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "renew_copy")
+	delayedRelease = load("06a8a4736b74124cf7acf65b544a3a1631f12b4f", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_release")
+	delayedRead    = load("b489027f9841c721a0b8d376f01b31acfbc6c665", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "delayed_read")
 )
 
 // Delayed has the variants of scripts for a lease with a lock delay. They take the same arguments and then Evidence, and return a
-// Report. That of Acquire also takes the proposal of Propose, as "". CopyTerm has no other variant.
+// Report. That of Acquire also takes the proposal of Propose, as "". CopyTerm and RenewCopy have no other variant.
 var Delayed = map[*Script]*Script{
-	Acquire: delayedAcquire, Propose: delayedAcquire, Release: delayedRelease, Read: delayedRead, CopyTerm: CopyTerm,
+	Acquire: delayedAcquire, Propose: delayedAcquire, Release: delayedRelease, Read: delayedRead, CopyTerm: CopyTerm, RenewCopy: RenewCopy,
 }
 
 // ofHolders has the digests of the scripts that take a lease, or that only its holder calls.
 var ofHolders = digestsOf(
-	Acquire, Propose, Agree, delayedAcquire, CopyTerm, Renew, RenewOnServer, Metadata, Store, Release, delayedRelease,
+	Acquire, Propose, Agree, delayedAcquire, CopyTerm, Renew, RenewCopy, Metadata, Store, Release, delayedRelease,
 )
 
 func digestsOf(scripts ...*Script) map[string]bool {

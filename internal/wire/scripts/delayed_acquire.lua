@@ -26,6 +26,7 @@ if node.held or type(result) ~= 'string' then return report(node, result) end
 local counter = has_counter() and redis.call('GET', KEYS[2]) or '0'
 if has_history() then begin_entry(entry, node, counter == node.counter and '0' or counter) end
 node.counter, node.admitted = counter, node.reserved
+node.record.lease = nil -- Redis has decided this term
 drop_ranks(node, caller)
 if has_record_key() then start_timer(node, caller, token, ttl) end
 return report(node, result)

@@ -17,6 +17,9 @@ import (
 // infoInterval is for how long a node is not asked for INFO in a way that it has refused. Each refusal is an entry in the ACL log.
 const infoInterval = 10 * time.Minute
 
+// identityFields are the fields of INFO that scripts read.
+var identityFields = []string{"run_id", "master_replid", "second_repl_offset", "role"}
+
 // infoRefusal records that a node has refused INFO in a script.
 type infoRefusal struct {
 	at      time.Time
@@ -111,7 +114,7 @@ func identityIn(info *redis.Cmd) (string, error) {
 	}
 	identity := "#\n" // never empty
 	for line := range strings.Lines(text) {
-		if name, _, _ := strings.Cut(line, ":"); name == "run_id" || name == "master_replid" || name == "second_repl_offset" {
+		if name, _, _ := strings.Cut(line, ":"); slices.Contains(identityFields, name) {
 			identity += line
 		}
 	}

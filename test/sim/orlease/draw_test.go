@@ -14,9 +14,9 @@ func (d dice) between(low, high time.Duration) time.Duration {
 	return (low + time.Duration(d.Int64N(int64(high-low)))).Truncate(time.Millisecond)
 }
 
-func pick[T kind | target](d dice, choices ...T) T { return choices[d.IntN(len(choices))] }
+func pick[T kind | target | fault](d dice, choices ...T) T { return choices[d.IntN(len(choices))] }
 
-// newPlan returns a plan with up to five faults. They begin close to each other, because the rule is hardest where they meet.
+// newPlan returns a plan with up to six faults. They begin close to each other, because the rule is hardest where they meet.
 func newPlan(seed uint64) plan {
 	d := dice{rand.New(rand.NewPCG(seed, 0))}
 	p := plan{
@@ -46,6 +46,11 @@ func newPlan(seed uint64) plan {
 	if d.oneIn(4) {
 		f := d.linkFault(pick(d, partialKinds...), 0)
 		f.at = d.between(0, at+time.Second)
+		p.faults = append(p.faults, f)
+	}
+	if d.oneIn(3) {
+		f := pick(d, everyHarm()...)
+		f.at, f.spared = d.between(0, at+time.Second), d.IntN(p.nodes)
 		p.faults = append(p.faults, f)
 	}
 	return p

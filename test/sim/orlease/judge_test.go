@@ -72,6 +72,9 @@ func (h *history) judgeEpochs(cluster int) (found []string) {
 		if !t.stock && t.epoch <= last {
 			found = append(found, fmt.Sprintf("epochs do not grow: %s has %d after %d", t.name, t.epoch, last))
 		}
+		if t.epoch > 1<<53 {
+			found = append(found, fmt.Sprintf("a spoilt epoch: %s has %d", t.name, t.epoch))
+		}
 		last = max(last, t.epoch)
 	}
 	return found

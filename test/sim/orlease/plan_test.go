@@ -72,6 +72,7 @@ type fault struct {
 	pause           time.Duration // before it comes back
 	request, answer time.Duration // the delays of a slow link
 	spared          int           // how many nodes of a Redlock it leaves alone
+	detail          string        // what is damaged or refused
 }
 
 type kind string
@@ -103,6 +104,9 @@ const (
 	redisRestart  kind = "Redis restarts empty"
 	redisFailover kind = "Redis fails over to a replica that lags"
 	twoPrimaries  kind = "Redis has two primaries" // the target stays with the former one, until the fault is over
+
+	redisDamaged kind = "a key is damaged" // Nobody repairs it.
+	redisRefuses kind = "Redis refuses a command"
 )
 
 var (
@@ -114,7 +118,8 @@ var (
 func (k kind) isOfAPI() bool {
 	return slices.Contains(apiKinds, k) || slices.Contains(partialKinds, k) || k == etcdRestored
 }
-func (k kind) isOfRedis() bool { return slices.Contains(redisKinds, k) }
+func (k kind) isOfRedis() bool { return slices.Contains(redisKinds, k) || k.isHarm() }
+func (k kind) isHarm() bool    { return k == redisDamaged || k == redisRefuses }
 func (k kind) endsPod() bool   { return k == sigterm || k == kill }
 
 // replacesServer reports whether Redis has another ID afterwards.
@@ -135,6 +140,9 @@ const (
 
 func (f fault) String() string {
 	s := fmt.Sprintf("at %v for %v, %s: %s", f.at, f.lasts, f.target, f.kind)
+	if f.detail != "" {
+		s += ", " + f.detail
+	}
 	if f.request+f.answer > 0 {
 		s += fmt.Sprintf(", %v there and %v back", f.request, f.answer)
 	}

@@ -40,7 +40,7 @@ func (h *history) endOfPrice(cluster int, gap span) time.Duration {
 	var end time.Duration
 	for _, s := range troubles {
 		switch {
-		case s.kind.replacesServer():
+		case s.kind.replacesServer() || s.kind.isHarm():
 			return afterGrace
 		case s.kind == redisFlush && len(h.steadyFollowers(holder, gap)) == 0:
 			return afterGrace
@@ -87,7 +87,7 @@ func (h *history) redisTroubles(holder *life, last write, gap span) []strike {
 		switch {
 		case !s.kind.isOfRedis() || isMinority || h.hadTimeToUnmark(holder, s):
 			return false
-		case s.kind.replacesServer() || s.kind == redisFlush:
+		case s.kind.replacesServer() || s.kind == redisFlush || s.kind.isHarm():
 			return true
 		default: // a fault of some links
 			isSpared := func(l *life) bool { return !s.hits(l.index) }
@@ -98,7 +98,7 @@ func (h *history) redisTroubles(holder *life, last write, gap span) []strike {
 
 // hadTimeToUnmark reports whether the holder has had the time and the means to notice a fault, and to take its mark back.
 func (h *history) hadTimeToUnmark(holder *life, s strike) bool {
-	isEvident := s.hits(holder.index) && (s.kind == redisAway || s.kind == redisSilent || s.kind == redisRestart)
+	isEvident := s.hits(holder.index) && (s.kind == redisAway || s.kind == redisSilent || s.kind == redisRestart || s.kind == redisRefuses)
 	toNotice := span{s.from, s.from + unmarkTime}
 	return isEvident && toNotice.to <= min(s.to, holder.works.to) && !h.hadAPIFault(holder.index, toNotice)
 }

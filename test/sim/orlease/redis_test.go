@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,7 +20,8 @@ import (
 
 // redisNode is one address of Redis. The server behind it changes, and need not be the same for all Pods.
 type redisNode struct {
-	t *testing.T
+	t       *testing.T
+	refused atomic.Pointer[string] // a command
 
 	mu      sync.Mutex
 	primary *miniredis.Miniredis   // the latest
@@ -42,6 +44,10 @@ func (n *redisNode) newServer(promoted bool) *miniredis.Miniredis {
 	}
 	info := fmt.Sprintf("run_id:%040x\r\nmaster_replid:%040x\r\nsecond_repl_offset:%d\r\n", rand.Uint64(), rand.Uint64(), offset)
 	m.Server().SetPreHook(func(p *server.Peer, command string, _ ...string) bool {
+		if refused := n.refused.Load(); refused != nil && command == *refused {
+			p.WriteError("OOM command not allowed when used memory > 'maxmemory'.")
+			return true
+		}
 		if command == "INFO" {
 			p.WriteBulk(info)
 		}
@@ -123,6 +129,12 @@ func (n *redisNode) suffer(s strike) {
 		n.disconnect(s.pods...)
 	case redisFlush:
 		n.current().FlushAll()
+	case redisDamaged:
+		damage(n.current(), s.detail)
+	case redisRefuses:
+		n.refused.Store(&s.detail)
+		time.Sleep(s.lasts)
+		n.refused.Store(nil)
 	case redisRestart:
 		n.replace(n.newServer(false), nil)
 	case redisFailover: // the replica misses what the primary confirms in its last moments

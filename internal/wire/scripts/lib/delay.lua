@@ -6,11 +6,11 @@ local UNCONFIRMED = 'unconfirmed'
 
 -- Names the last arguments of a script: what the caller knows of this node. wire.Evidence describes them.
 local function evidence(entry, nonce, ttl, seen, seen_replid, known, expect, confirmed_replid, margin, rank, has_yielded, identity,
-    keeps_timer, info)
+    keeps_timer, lease, info)
   return {
     entry = entry, nonce = nonce, ttl = ttl, seen = seen, seen_replid = seen_replid, known = known, expect = expect,
     confirmed_replid = confirmed_replid, needs_replicas = confirmed_replid ~= '*', margin = margin, info = info,
-    rank = rank, has_yielded = has_yielded == '1', identity = identity, keeps_timer = keeps_timer == '1',
+    rank = rank, has_yielded = has_yielded == '1', identity = identity, keeps_timer = keeps_timer == '1', lease = lease,
   }
 end
 
@@ -126,10 +126,18 @@ local function stop_timer(node, token)
   return true
 end
 
+-- Lets the record name the Kubernetes Lease that decides the election, for the command. No script fails because of that.
+local function name_lease(node, caller)
+  local record = node.record
+  if caller.lease == '' or caller.lease == record.lease then return end
+  record.lease = caller.lease
+  if record.state and not record.successor then redis.pcall('SET', KEYS[3], format_record(node)) end
+end
+
 -- Every operation begins here. Returns the node after the rules on a loss; or nil and an error. The delay is written first and the
 -- record last, so that a write that fails destroys no evidence.
 local function check_node(caller)
-  local node, err = read_node(caller.info)
+  local node, err = read_node(caller.info, caller.lease ~= '')
   if err then return nil, err end
   drop_stale_reservation(node, caller)
   local loss = notice_loss(node, caller)
@@ -142,6 +150,7 @@ local function check_node(caller)
   end
   restore_counter(node, caller, loss)
   if loss and has_record_key() then write_record(node, 'open') end
+  name_lease(node, caller)
   return node
 end
 
@@ -151,6 +160,7 @@ local function report(node, result, left, timer)
   return {
     result, left or 0, timer or '', node.counter, node.restored and 1 or 0, node.record.ttl or '0',
     node.replid or '', node.record.replid == UNCONFIRMED and 1 or 0, node.better or 0, node.admitted and 1 or 0,
+    node.run or node.replid or '', node.is_replica and 1 or 0,
   }
 end
 

@@ -1,7 +1,7 @@
 -- What one node has of a lease with a lock delay. It needs lease.lua, counter.lua and timer.lua.
 --   KEYS[1] the lease   KEYS[2] the counter   KEYS[3] the record   KEYS[4] the timer   KEYS[5] the history, if it is kept
--- The record describes the last term: 'open' or 'closed', ':counter:ttl:replication ID', and ':run:run ID:ranks:ranks' or, after a
--- request, ':for:successor'. It has no TTL, so volatile-* does not evict it.
+-- The record describes the last term: 'open' or 'closed', ':counter:ttl:replication ID', and ':run:run ID:ranks:ranks:lease:name' or,
+-- after a request, ':for:successor'. It has no TTL, so volatile-* does not evict it.
 
 -- A user without the rights passes neither record nor timer.
 local function has_record_key()
@@ -27,13 +27,15 @@ local function read_record()
     state = state, counter = counter, ttl = ttl, run = run, successor = successor,
     replid = as_id(replid) or run or '', -- older versions have stored zeros
     ranks = not successor and string.match(rest, ':ranks:(%-?%d+,?%-?%d*)'),
+    lease = not successor and string.match(rest, ':lease:(.+)'),
   }
 end
 
 local function format_record(node)
   local record = node.record
   local text = record.state .. ':' .. node.counter .. ':' .. record.ttl .. ':' .. (record.replid or '')
-  return text .. (node.run and ':run:' .. node.run or '') .. (record.ranks and ':ranks:' .. record.ranks or '')
+  return text .. (node.run and ':run:' .. node.run or '') .. (record.ranks and ':ranks:' .. record.ranks or '') ..
+    (record.lease and ':lease:' .. record.lease or '')
 end
 
 local function write_record(node, state)
@@ -66,7 +68,9 @@ end
 --   record        see read_record
 --   timer         the value of a term's or a delay's timer   reserved   the successor of a reservation
 --   replid, run   its replication ID and its run ID          promoted   it has been a replica
-local function read_node(told)
+--   is_replica    it is one now
+-- The run ID comes from the record while the replication ID is the same, unless needs_run is set: a replica shares both.
+local function read_node(told, needs_run)
   local held, err = read_lease()
   local counter = '0'
   if not err and has_counter() then counter, err = read_counter() end
@@ -80,10 +84,11 @@ local function read_node(told)
   local info, err = read_info('replication', told)
   if err then return nil, err end
   local replid = as_id(field_of(info, 'master_replid'))
-  local run = replid and replid == record.replid and record.run or info ~= '' and read_run_id(told)
+  local run = not needs_run and replid and replid == record.replid and record.run or info ~= '' and read_run_id(told)
   return {
     held = held, counter = counter, record = record, timer = not reserved and timer, reserved = reserved,
     replid = replid or run or nil, run = run, promoted = field_of(info, 'second_repl_offset'),
+    is_replica = needs_run and (string.find(info, 'role:slave', 1, true) or string.find(info, 'role:replica', 1, true)),
   }
 end
 

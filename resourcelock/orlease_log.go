@@ -1,0 +1,110 @@
+package resourcelock
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/pair"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+// This file has what a candidate with OrLease tells the person on call.
+
+// logRedis takes the result of a follower's read of Redis.
+func (s *orLeaseStore) logRedis(err error) {
+	if errors.Is(err, context.Canceled) {
+		return
+	}
+	switch news, lasted := s.redisLog.record(err != nil, time.Now()); {
+	case news == outageBegins:
+		s.info("Redis cannot be used; following the Kubernetes Lease alone", "reason", candidate.Explain(err))
+	case news == outageLasts && s.waitLog == outageLog{}: // The reminder of a wait has the same reason.
+		s.info("Redis still cannot be used", "for", lasted, "reason", candidate.Explain(err))
+	case news == outageEnds:
+		s.info("Redis can be used again", "after", lasted)
+	}
+}
+
+// logWait says why a follower waits for longer than it would with a plain Lease, and how to end that wait.
+func (s *orLeaseStore) logWait() {
+	f := s.follower
+	isOverdue := f.Lease.Server != "" && f.Answered >= f.Lease.LeaseDuration && f.Next() != pair.Take
+	if isOverdue && s.redisErr == nil { // The follower sees the leader, or gets its proof soon.
+		return
+	}
+	news, _ := s.waitLog.record(isOverdue, time.Now())
+	if news != outageBegins && news != outageLasts {
+		return
+	}
+	const message = "Waiting for a leader that may still live on Redis: it does not renew the Kubernetes Lease, " +
+		"and this replica cannot check its copy in Redis"
+	leader, reason, left := s.leader.HolderIdentity, candidate.Explain(s.redisErr), (f.Lease.Duration - f.Unchanged).Round(time.Second)
+	remedy := fmt.Sprintf("if you are sure that the leader's process is dead, run: kubectl patch lease -n %s %s -p 'spec: {holderIdentity: null}'",
+		s.cfg.Namespace, s.candidate.LeaseName)
+	s.info(message, "leader", leader, "reason", reason, "left", left.String(), "maxAPIOutage", f.Lease.Duration.String(), "remedy", remedy)
+	if news == outageBegins {
+		s.recordEvent(corev1.EventTypeWarning, "WaitingForLeader",
+			fmt.Sprintf("%s waits for up to %v more, because %s may still lead on Redis, which it cannot check (%s); %s",
+				s.cfg.Identity, left, leader, reason, remedy))
+	}
+}
+
+// noteProblem records the result of a leader's renewal in one store, and logs what is new.
+func (t *orLeaseTerm) noteProblem(store string, err error) (hasChanged bool) {
+	if t.renewing.Err() != nil {
+		return false
+	}
+	t.mu.Lock()
+	log := t.outages[store]
+	if errors.Is(err, errRedisTaken) && !errors.Is(t.problems[store], errRedisTaken) { // This cause needs another remedy.
+		log = outageLog{}
+	}
+	news, lasted := log.record(err != nil, time.Now())
+	t.problems[store], t.outages[store] = err, log
+	t.mu.Unlock()
+
+	switch epoch := t.term.Epoch; news {
+	case outageBegins:
+		t.store.info("Lost one store; "+t.outlook(store), "store", store, "epoch", epoch, "reason", candidate.Explain(err))
+	case outageLasts:
+		t.store.info("Still without one store; "+t.outlook(store), "store", store, "epoch", epoch, "for", lasted, "reason", candidate.Explain(err))
+	case outageEnds:
+		t.store.info("Took a store back", "store", store, "epoch", epoch, "after", lasted)
+	}
+	return news == outageBegins || news == outageEnds
+}
+
+// outlook says what the loss of a store means for the term.
+func (t *orLeaseTerm) outlook(store string) string {
+	if store == redisName {
+		return "the term lasts while the other holds"
+	}
+	return fmt.Sprintf("without the API server the term lasts while Redis holds, for MaxAPIOutage (%v) at most", t.maxOutage)
+}
+
+// explainFailure says why no renewal counts. The caller holds t.mu.
+func (t *orLeaseTerm) explainFailure() error {
+	leaseErr := t.problems[leaseName]
+	if leaseErr == nil {
+		leaseErr = context.DeadlineExceeded
+	}
+	age := (t.store.cfg.Manager.Validity(t.claim.LeaseDuration) - t.leaseUntil.Until()).Round(time.Second)
+	inRedis := "Redis has no copy of the term that the Lease names"
+	switch {
+	case t.problems[redisName] != nil:
+		inRedis = "Redis fails too (" + candidate.Explain(t.problems[redisName]) + ")"
+	case t.copy != nil && t.marked == t.copies && t.copy.Held() && t.markUntil.After(t.leaseUntil):
+		inRedis = fmt.Sprintf("Redis may carry a leader only for MaxAPIOutage, %v", t.maxOutage)
+	}
+	return fmt.Errorf("the API server has confirmed no write of the Lease for %v, and %s: %w", age, inRedis, leaseErr)
+}
+
+// inconclusive is redlock.ErrInconclusive without its text, which blames the nodes of Redis.
+type inconclusive struct{ error }
+
+func (e inconclusive) Unwrap() []error { return []error{redlock.ErrInconclusive, e.error} }
