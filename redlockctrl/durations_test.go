@@ -69,6 +69,25 @@ func TestDurationsComeFromFlagsThenVariablesThenOptions(t *testing.T) {
 	}
 }
 
+func TestMaxAPIOutageComesFromTheFlagThenTheVariableThenTheField(t *testing.T) {
+	for settings, want := range map[string]time.Duration{
+		"":                          time.Minute,
+		"REDLOCK_MAX_API_OUTAGE=5m": 5 * time.Minute,
+		"REDLOCK_MAX_API_OUTAGE=5m --r-max-api-outage=6m": 6 * time.Minute,
+	} {
+		t.Run(settings, func(t *testing.T) {
+			var o manager.Options
+			c, err := configure(t, Config{MaxAPIOutage: time.Minute}, settings)
+			if err == nil {
+				err = c.applyDurations(&o)
+			}
+			if c.MaxAPIOutage != want || o.LeaseDuration != nil || err != nil {
+				t.Errorf("MaxAPIOutage is %v, and the LeaseDuration %v (%v)", c.MaxAPIOutage, o.LeaseDuration, err)
+			}
+		})
+	}
+}
+
 func TestDurationsOfOptionsAloneDoNotFollowALongLease(t *testing.T) {
 	o := options()
 	o.LeaseDuration = ptr.To(time.Minute)
@@ -94,6 +113,8 @@ func TestBadFlagsAndVariablesAreNamed(t *testing.T) {
 
 		"--r-lease-duration=3s --r-retry-period=2s": "follows --r-lease-duration is 2s, and --r-retry-period is 2s: make the renew",
 		"--r=127.0.0.1:1 --r-lease-duration=2m":     "--r-lease-duration is 2m0s, and Config.MaxAPIOutage is 1m0s",
+		"--r=127.0.0.1:1 --r-max-api-outage=5s":     "Options.LeaseDuration is 15s, and --r-max-api-outage is 5s",
+		"REDLOCK_MAX_API_OUTAGE=300":                `REDLOCK_MAX_API_OUTAGE is "300": write a number with a unit`,
 	} {
 		t.Run(settings, func(t *testing.T) {
 			o := options()

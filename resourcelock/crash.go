@@ -50,7 +50,7 @@ func (s *leaseStore) releaseIfCrashed(ctx context.Context, object *coordinationv
 	s.candidate.NoteCrash(dead)
 	released, err := s.client.ReleaseFor(ctx, object, s.longestWait())
 	if err != nil { // the next read tries again
-		s.info("The Kubernetes Lease of the crashed leader could not be released", "reason", err.Error())
+		s.info("The Kubernetes Lease of the last process could not be released", "reason", err.Error())
 		return object
 	}
 	s.leader, s.crashEndedAt = candidate.Holder{Metadata: metadataOf(object)}, time.Now()

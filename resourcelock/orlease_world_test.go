@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/leaderelection"
 
+	internal "github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -106,7 +107,10 @@ func (p *pod) linesWith(text string) (lines []string) {
 	return lines
 }
 
-func (p *pod) leads() bool { return p.lock.Epoch() != 0 && p.work.Err() == nil }
+func (p *pod) leads() bool {
+	term := internal.From(p.work)
+	return term.Lease != nil && term.Held() && p.work.Err() == nil
+}
 
 func (c cluster) lease() *coordinationv1.Lease {
 	c.t.Helper()

@@ -1,6 +1,7 @@
 package main
 
 const randomFaults = "test/sim/orlease.TestRandomFaultsGiveOneLeaderAsSoonAsALeaseDoes"
+const majorityOfLeader = "resourcelock.TestOrLeaseNeedsItsProofOnAMajorityOfTheLeadersNodes"
 
 // orLeaseMutants break the rules of docs/design/or-lease.md.
 var orLeaseMutants = []mutant{
@@ -25,16 +26,16 @@ var orLeaseMutants = []mutant{
 	{"a leader lives on Redis for any time", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/pair/leader.go", []string{
 		"min(v.Mark, v.Copy)",
 		"v.Copy"}},
-	{"a copy is renewed on any server", "resourcelock.TestOrLeaseLivesOnNoOtherServerThanTheMarkedOne", "redlock/delay.go", []string{
-		"server := l.exchange.boundServer()",
-		`server := ""`}},
+	{"a copy is renewed on any server", "resourcelock.TestOrLeaseLivesOnNoOtherServerThanTheMarkedOne", "redlock/hook.go", []string{
+		"return len(x.reports) == 1 && ",
+		"return false && "}},
 
 	// 3. The mark is given up first, and only while the API server answers.
 	{"a leader counts on its mark until the removal is confirmed", "resourcelock.TestOrLeaseGivesUpItsMarkBeforeItRemovesIt", "resourcelock/orlease_renew.go", []string{
 		"	t.setMark(t.nextMark(apiHasAnswered))\n	if t.marked != pair.NoCopy {",
 		"	next := t.nextMark(apiHasAnswered)\n	if next != pair.NoCopy {\n		t.setMark(next)",
 		"	case kubelease.EndsTerm(err):",
-		"	case err == nil && claim.Server == \"\":\n		t.leaseUntil = sent.Add(claim.LeaseDuration)\n		t.setMark(pair.NoCopy)\n	case kubelease.EndsTerm(err):"}},
+		"	case err == nil && claim.Mark == nil:\n		t.leaseUntil = sent.Add(claim.LeaseDuration)\n		t.setMark(pair.NoCopy)\n	case kubelease.EndsTerm(err):"}},
 	{"a silent Redis is given up without the API server", "test/sim/orlease.TestLeaderStays", "internal/pair/leader.go", []string{
 		"l.RedisAnswers || keepsSilentCopy",
 		"l.RedisAnswers || keepsSilentCopy && false"}},
@@ -46,17 +47,30 @@ var orLeaseMutants = []mutant{
 	{"a marked Lease is taken without a proof", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/pair/follower.go", []string{
 		"case f.IsProven && (",
 		"case ("}},
-	{"any server gives a proof", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/pair/follower.go", []string{
-		"		r = Unknown\n",
-		"",
-		"f.Lease.NeedsRedis || server == f.Lease.Server",
-		"true"}},
-	{"another database gives a proof", "resourcelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "resourcelock/orlease.go", []string{
-		"sighting.Counter < lease.Epoch",
+	{"any server gives a proof", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/wire/place.go", []string{
+		"case !p.hasServer(r):",
+		"case false:"}},
+	{"a replica gives a proof", "resourcelock.TestOrLeaseTakesNoProofFromAServerWithTheSameHistory", "internal/wire/place.go", []string{
+		"if len(p.Servers) == 0 {",
+		"if p.ReplID != \"\" {"}},
+	{"other nodes of Redlock give a proof", majorityOfLeader, "internal/wire/place.go", []string{
+		"if len(p.Servers) == 0 {",
+		"if len(p.Servers) == 0 || p.ReplID == Majority {"}},
+	{"one node of Redlock gives a proof", majorityOfLeader, "resourcelock/orlease.go", []string{
+		"case quorum < s.mark.Quorum:",
+		"case false:"}},
+	{"a copy is known by the name on the Lease", "resourcelock.TestOrLeaseKnowsTheCopyAfterTheHolderIsRenamed", "resourcelock/orlease.go", []string{
+		"&& s.mark.Names(h)",
+		"&& false"}},
+	{"another database gives a proof", "resourcelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "internal/wire/place.go", []string{
+		"r.Counter < p.Epoch",
 		"false"}},
 	{"another name gives a proof", "resourcelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "resourcelock/orlease.go", []string{
-		`server + " " + s.candidate.Election`,
-		"server"}},
+		"s.mark.Election != s.candidate.Election",
+		"false"}},
+	{"a damaged counter spoils the epochs", "test/sim/orlease.TestHarmToRedisDelaysNoLeader", "redlock/hook.go", []string{
+		"counter > wire.MaxSoundCounter",
+		"false"}},
 	{"a proof skips the lock delay", "internal/wire.TestCopiesOfTermsThatAnotherStoreHasDecided", scripts + "copy.lua", []string{
 		"if left > 0 and is_proof == '1' then return report(node, left, left, timer) end\n",
 		""}},

@@ -23,6 +23,7 @@ type Holding struct {
 	client *Client
 	object chan *coordinationv1.Lease // has the Lease as it was last read or written, except during a call; nil if there is none
 
+	isOutdated  bool // A write over the object has met a conflict. Only the call that has the object uses this.
 	hasGoneBack atomic.Bool
 }
 
@@ -84,6 +85,14 @@ func (h *Holding) change(ctx context.Context, claim Claim, next func(*coordinati
 		}
 	}
 	for range maxWrites {
+		if h.isOutdated {
+			stored, err := h.client.Read(ctx, claim.LeaseDuration)
+			if err != nil {
+				return sent, err
+			}
+			observe(stored)
+			h.isOutdated = false
+		}
 		if h.hasLaterHolder(object, claim) {
 			return sent, ErrTaken
 		}
@@ -98,11 +107,7 @@ func (h *Holding) change(ctx context.Context, claim Claim, next func(*coordinati
 		if !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) && !apierrors.IsAlreadyExists(err) {
 			return sent, err
 		}
-		stored, readErr := h.client.Read(ctx, claim.LeaseDuration)
-		if readErr != nil {
-			return sent, readErr
-		}
-		observe(stored)
+		h.isOutdated = true
 	}
 	return sent, err
 }

@@ -86,9 +86,13 @@ func oldLeaderIsKilled(d *deployment, old, current image) {
 	d.awaitLeader(follower, patience)
 }
 
-// This is the price: an old follower waits for the whole duration on the Lease.
+// A follower that knows no marks pays the price: it waits for the whole duration on the Lease.
 func newLeaderIsKilled(d *deployment, current, old image) {
 	leader, follower := d.startPair(current, old)
 	d.kill(leader)
+	if knowsMarks := old.version.has("internal/pair/follower.go"); knowsMarks {
+		d.awaitLeader(follower, maxAPIOutage-operatorLease)
+		return
+	}
 	d.awaitLeader(follower, maxAPIOutage+patience)
 }

@@ -35,6 +35,7 @@ import (
 type operatorPlan struct {
 	Probes, Metrics    string // addresses
 	Priority           int
+	MaxAPIOutage       time.Duration
 	ReleaseOnCancel    bool
 	Volatile           bool
 	FloorHangs         bool              // its FenceFloor never answers
@@ -60,6 +61,7 @@ func (p plan) runOperator(ctx context.Context, cluster *rest.Config) (err error)
 	}
 	leader := redlockctrl.Config{
 		Identity: p.ID, Durable: !o.Volatile, AndLease: p.Lock == byBoth, OrLease: p.Lock == byEither, Priority: o.Priority,
+		MaxAPIOutage: o.MaxAPIOutage,
 	}
 	if o.FloorHangs {
 		leader.FenceFloor = func(ctx context.Context) (uint64, error) {

@@ -3,7 +3,6 @@
 package envtest
 
 import (
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +28,9 @@ func TestOrLeaseKeepsItsTermWhileRedisIsAwayAndRestartsEmpty(t *testing.T) {
 	at := leader.terminate()
 	w.checkReplaced(follower, at, brisk.Lease/2)
 	leader.awaitExit()
+	if strings.Contains(leader.Log(), "go-redis") {
+		t.Error("go-redis repeats that Redis is away")
+	}
 	for _, line := range []string{`"Lost one store; the term lasts while the other holds"`, `"Took a store back"`} {
 		if !hasLine(leader.Log(), line, `store="redis"`) {
 			t.Errorf("the log does not say %s of Redis", line)
@@ -72,14 +74,8 @@ func TestOrLeaseKeepsItsTermWhenRedisFailsOverToAStaleReplica(t *testing.T) {
 // copyData makes one server a replica of the other, and promotes it when it has the data.
 func copyData(t *testing.T, from, to *redistest.Server) {
 	t.Helper()
-	ctx := t.Context()
-	host, port, _ := net.SplitHostPort(from.Addr())
-	checkRefused(t, from.Client().ConfigSet(ctx, "repl-diskless-sync-delay", "0").Err(), "")
-	checkRefused(t, to.Client().Do(ctx, "REPLICAOF", host, port).Err(), "")
-	eventually(t, "the replica has the data", func() bool {
-		return strings.Contains(to.Client().Info(ctx, "replication").Val(), "master_link_status:up")
-	})
-	checkRefused(t, to.Client().Do(ctx, "REPLICAOF", "NO", "ONE").Err(), "")
+	replicate(t, from, to)
+	checkRefused(t, to.Client().Do(t.Context(), "REPLICAOF", "NO", "ONE").Err(), "")
 }
 
 func TestOrLeaseKeepsItsTermWhileTheAPIServerIsAwayForAll(t *testing.T) {
