@@ -34,8 +34,8 @@ type Config struct {
 	// then give two leaders, or an old epoch again.
 	//
 	// By default the manager expects that Redis may forget everything, and turns Redis.Manager.Volatile on. Epochs are then
-	// microseconds since 1970, so store them in 64 bits. The clocks of the replicas must differ by less than half a LeaseDuration.
-	// With Redis alone, the very first term also waits for one LeaseDuration, because an empty Redis may have forgotten a leader.
+	// microseconds since 1970, so store them in 64 bits. With Redis alone, the clocks of the replicas must differ by less than half a
+	// LeaseDuration, and the very first term waits for one LeaseDuration, because an empty Redis may have forgotten a leader.
 	//
 	// The flag --leader-elect-redis-volatile=false does the same as this field.
 	Durable bool
@@ -58,7 +58,7 @@ type Config struct {
 	OrLease bool
 
 	// MaxAPIOutage is for how long a leader with OrLease goes on without the API server. A longer one survives longer outages. But the
-	// next leader must wait just as long if the leader and its Redis vanish together, for example with a node that they share.
+	// next leader must wait just as long if the last one has vanished, and no follower reaches the Redis process that it had.
 	//
 	// Replicas may have different values, because the leader writes its own on the Lease. The minimum is one LeaseDuration. Default: 8
 	// LeaseDurations, which is two minutes with the default durations. The flag is --leader-elect-redis-max-api-outage, and the variable

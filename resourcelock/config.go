@@ -101,7 +101,8 @@ type Config struct {
 	OrLease *Lease
 
 	// MaxAPIOutage is for how long a leader with OrLease goes on without the API server. It is also how long the next leader waits if
-	// the leader and its Redis vanish at the same moment. At least the LeaseDuration. Defaults to 8 LeaseDurations.
+	// the last one has vanished, and no follower reaches the Redis process that it had. At least the LeaseDuration.
+	// Defaults to 8 LeaseDurations.
 	MaxAPIOutage time.Duration
 
 	// AndLease makes a leader need this Kubernetes Lease as well as the lease in Redis, all the time. It may share an election with
