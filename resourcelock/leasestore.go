@@ -245,7 +245,10 @@ func (s *leaseStore) releaseBoth(ctx context.Context, holding *kubelease.Holding
 	releaseRedis func(isLeaseReleased bool) error) (leaseErr, redisErr error) {
 	timeout, headStart := 2*callTimeout(claim.LeaseDuration), s.retryPeriod
 	if isAPIFailing {
-		timeout, headStart = s.retryPeriod, s.retryPeriod/10
+		headStart = s.retryPeriod / 10
+	}
+	if isAPIFailing && !s.client.Monitor.IsAnswering() { // A server that answers may store a late renewal, which the release must undo.
+		timeout = s.retryPeriod
 	}
 	done := make(chan struct{})
 	go func() {

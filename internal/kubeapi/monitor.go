@@ -218,6 +218,12 @@ func (v view) fatalErr() error {
 	}
 }
 
+// IsAnswering reports whether the server has answered a request just now.
+func (m *Monitor) IsAnswering() bool {
+	v := m.view(Read)
+	return !v.isAway && time.Since(v.answeredAt) < 2*m.cfg.Durations().RetryPeriod
+}
+
 // CanWork returns an error while this replica should make way for one that reaches the API server. It sends no request.
 func (m *Monitor) CanWork(ctx context.Context) error {
 	v := m.view(Read)
