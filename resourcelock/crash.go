@@ -11,9 +11,11 @@ import (
 	"github.com/ndyakov/go-redlock/internal/kubelease"
 )
 
+func (m managerLock) HasProofOfDeath() bool { return m.candidate.Instance().ID != "" }
+
 // EndCrashedTerm uses a proof of death before the elector runs. After a failure the elector's first read tries again.
 func (m managerLock) EndCrashedTerm(ctx context.Context) {
-	if m.candidate.Instance().ID != "" {
+	if m.HasProofOfDeath() {
 		m.store.endCrashedTerm(ctx)
 	}
 }
@@ -48,7 +50,7 @@ func (s *leaseStore) releaseIfCrashed(ctx context.Context, object *coordinationv
 	s.candidate.NoteCrash(dead)
 	released, err := s.client.ReleaseFor(ctx, object, s.longestWait())
 	if err != nil { // the next read tries again
-		s.info("The Kubernetes Lease of the crashed leader could not be released", "reason", err.Error())
+		s.info("The Kubernetes Lease of the last process could not be released", "reason", err.Error())
 		return object
 	}
 	s.leader, s.crashEndedAt = candidate.Holder{Metadata: metadataOf(object)}, time.Now()

@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/leaderelection"
 
+	internal "github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -27,11 +28,13 @@ type cluster struct {
 // withIDs gives the servers an ID, which miniredis lacks.
 func (s servers) withIDs() servers { return s.withID("e1") }
 
-func (s servers) withID(id string) servers {
+func (s servers) withID(id string) servers { return s.withInfo("master_replid:" + id) }
+
+func (s servers) withInfo(lines ...string) servers {
 	for _, m := range s {
 		m.Server().SetPreHook(func(p *server.Peer, command string, _ ...string) bool {
 			if command == "INFO" {
-				p.WriteBulk("master_replid:" + id + "\r\n")
+				p.WriteBulk(strings.Join(lines, "\r\n") + "\r\n")
 			}
 			return command == "INFO"
 		})
@@ -104,7 +107,10 @@ func (p *pod) linesWith(text string) (lines []string) {
 	return lines
 }
 
-func (p *pod) leads() bool { return p.lock.Epoch() != 0 && p.work.Err() == nil }
+func (p *pod) leads() bool {
+	term := internal.From(p.work)
+	return term.Lease != nil && term.Held() && p.work.Err() == nil
+}
 
 func (c cluster) lease() *coordinationv1.Lease {
 	c.t.Helper()
