@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -8,7 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/doctor"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/orlease"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
@@ -25,6 +29,10 @@ It says what a restart, an eviction or a failover can do to an election, and pri
 flags that suit this Redis. Give it the --volatile, --address-ttl and --replica-acks of your
 candidates. With a NAME it also checks whether the Redis user has the rights that
 candidates of this election need.
+
+For an operator with OrLease it says instead whether this Redis can carry the leader through an
+outage of the API server. Such an operator needs no flags. doctor recognises it once it has run
+with this Redis: by its NAME, or without a NAME if all elections there have OrLease.
 
 It disturbs no election and leaves no key. If it finds a problem, the exit code is 1. Notes do
 not change the exit code. It also says which checks Redis refused: a user that has only the
@@ -44,7 +52,8 @@ has WAIT, and it tells a missing right from a missing command. If the address of
 to a Cluster, doctor connects again as to a Cluster. The flags that it prints then begin with the
 address that has worked.
 
-In JSON and YAML, "setup" has these "flags" and the "risk" that remains, beside "kind" and "advice".`,
+In JSON and YAML, "setup" has these "flags" and the "risk" that remains, beside "kind" and "advice".
+For OrLease it has "orLease", and "carriesLeader" if that is true.`,
 		Example: `  redlock doctor --redis redis-a:6379 --redis redis-b:6379 --redis redis-c:6379
   redlock doctor nightly --user elector --password-file password -o json`,
 		Args:              cobra.MaximumNArgs(1),
@@ -71,6 +80,7 @@ In JSON and YAML, "setup" has these "flags" and the "risk" that remains, beside 
 			if options.AddressTTL, err = time.ParseDuration(cmd.Flag("address-ttl").Value.String()); err != nil {
 				return err
 			}
+			options.OrLease = areAllOrLease(cmd.Context(), c, g.namespace, args)
 			release := catchClosedPipes() // the trial has keys to remove
 			report := doctor.Examine(cmd.Context(), c, options)
 			release()
@@ -87,6 +97,22 @@ In JSON and YAML, "setup" has these "flags" and the "risk" that remains, beside 
 	o.addTo(cmd)
 	cmd.Flags().IntVar(&options.Samples, "samples", 100, "number of latency measurements for each node")
 	return cmd
+}
+
+// areAllOrLease reports whether a Kubernetes Lease decides the named election, or without a name every election in this Redis.
+func areAllOrLease(ctx context.Context, c *conn.Connection, namespace string, names []string) bool {
+	ctx, cancel := context.WithTimeout(ctx, maxScanTime)
+	defer cancel()
+	if len(names) > 0 {
+		return orlease.Read(ctx, c.Manager, scan.Name{Namespace: namespace, Name: names[0]}).Decides()
+	}
+	hasAny := false
+	err := scan.Find(ctx, c.Nodes[0].Client, scan.All, func(n scan.Name, _ scan.Kind) {
+		if hasAny = true; !orlease.Read(ctx, c.Manager, n).Decides() {
+			cancel()
+		}
+	})
+	return hasAny && err == nil && ctx.Err() == nil
 }
 
 func writeReport(w io.Writer, r doctor.Report) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/orlease"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
@@ -31,6 +32,8 @@ type electionStatus struct {
 	LastRun        *runs.Summary    `json:"lastRun,omitempty"`      // of a job
 	Group          *scan.Members    `json:"group,omitempty"`        // of shards
 	Shards         []electionStatus `json:"shards,omitempty"`
+
+	KubernetesLease orlease.Lease `json:"kubernetesLease,omitzero"` // With it, somebody may lead although Identity is "".
 
 	candidate.Rank // of the leader
 
@@ -146,6 +149,9 @@ func (r *reader) read(ctx context.Context, namespace, name string) (electionStat
 		}
 	}
 	s.isJob = job.Is(s.LastRun, h)
+	if h.IsCopy || !h.Held() && !s.isJob {
+		s.KubernetesLease = orlease.Read(ctx, r.Manager, s.name())
+	}
 	s.RenewalsMissed = renewalsMissed(h.LeaseDuration(), h.TTL, s.renewalPeriod(h))
 	s.Nodes = r.readNodes(ctx, keys, s)
 	return s, err
@@ -154,7 +160,7 @@ func (r *reader) read(ctx context.Context, namespace, name string) (electionStat
 // isUnknown reports whether the name has no lease on any node, no epoch, no job and no members.
 func (s electionStatus) isUnknown() bool {
 	isOnMinority := slices.ContainsFunc(s.Nodes, func(n leaseOnNode) bool { return n.State == leaseOther })
-	return s.Identity == "" && !isOnMinority && s.Epoch == 0 && s.LastRun == nil && s.Group == nil
+	return s.Identity == "" && !isOnMinority && s.Epoch == 0 && s.LastRun == nil && s.Group == nil && !s.KubernetesLease.Decides()
 }
 
 // noteUnknown returns the line for a name that Redis does not know.

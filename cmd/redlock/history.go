@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/orlease"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/candidate"
@@ -34,6 +35,8 @@ func newHistoryCommand(g *globals) *cobra.Command {
   crashed         its container has started again, and has ended the term
   expired         it died, was paused, or could not reach Redis
   gone            the lease was deleted, or Redis lost it
+  left Redis      either of these two with OrLease, where the term may go on with its Kubernetes
+                  Lease; JSON and YAML say expired or gone
   exit code 7     the command of redlock run ended by itself
 
 RANK is as in redlock status. Redis keeps it for the current term only.
@@ -79,7 +82,8 @@ func showHistory(cmd *cobra.Command, o output, m *redlock.Manager, n scan.Name) 
 	if err != nil {
 		return fmt.Errorf("reading the history, which needs +lrange +lindex and its key: %w", err)
 	}
-	if isUnknown(ctx, m, keys, terms) {
+	lease := orlease.Read(ctx, m, n)
+	if !lease.Decides() && isUnknown(ctx, m, keys, terms) {
 		note := noteUnknown(n.Namespace, n.Name)
 		if !o.isTable() {
 			fmt.Fprint(cmd.ErrOrStderr(), note)
@@ -87,7 +91,12 @@ func showHistory(cmd *cobra.Command, o output, m *redlock.Manager, n scan.Name) 
 		return o.write(cmd.OutOrStdout(), []rankedTerm{}, func(w io.Writer, _ bool) { fmt.Fprint(w, note) })
 	}
 	ranked := withRank(terms, holder)
-	return o.write(cmd.OutOrStdout(), ranked, func(w io.Writer, wide bool) { writeTerms(w, ranked, wide) })
+	return o.write(cmd.OutOrStdout(), ranked, func(w io.Writer, wide bool) {
+		writeTerms(w, ranked, lease, wide)
+		if lease.Decides() && !holder.Held() {
+			fmt.Fprint(w, "\n", line("A term can go on or begin without Redis, because "+lease.Hint()))
+		}
+	})
 }
 
 // isUnknown reports whether a name with these terms is neither an election nor a job. A vacant election without epochs has only its
@@ -123,7 +132,7 @@ func isTermOf(t election.Term, identity string, epoch uint64) bool {
 	return t.Epoch == epoch && strings.HasPrefix(identity, t.Identity)
 }
 
-func writeTerms(w io.Writer, terms []rankedTerm, wide bool) {
+func writeTerms(w io.Writer, terms []rankedTerm, lease orlease.Lease, wide bool) {
 	if len(terms) == 0 {
 		fmt.Fprintln(w, "No terms are known. Check that the candidates may write the history: see redlock doctor.")
 		return
@@ -138,7 +147,7 @@ func writeTerms(w io.Writer, terms []rankedTerm, wide bool) {
 	write("EPOCH", "LEADER", "START", "END", "FOR", "REASON", "RANK")
 	for _, t := range terms {
 		end, lasted := describeEnd(t.Term)
-		write(t.Epoch, t.Identity, t.Start.Format(time.DateTime), end, lasted, cmp.Or(t.Reason, "leads"), cmp.Or(describeRank(t.Rank), "-"))
+		write(t.Epoch, t.Identity, t.Start.Format(time.DateTime), end, lasted, cmp.Or(lease.Reword(t.Reason), "leads"), cmp.Or(describeRank(t.Rank), "-"))
 	}
 }
 

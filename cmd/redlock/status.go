@@ -24,6 +24,9 @@ const statusHelp = `Show who leads an election, or every election of the namespa
           --to has named it. The column is there only if a leader has a priority or is unable
           to work, and with -o wide also if one is pinned
 
+An operator with OrLease can lead without Redis. LEADER is then "?", and a line below the table
+has the kubectl command that shows the leader. In JSON and YAML, see "kubernetesLease".
+
 Jobs have a table of their own:
 
   STATE     idle, running or suspended; "triggered" while a trigger waits; "not renewed" if the

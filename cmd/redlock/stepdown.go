@@ -63,6 +63,9 @@ The Redis user must be allowed to write the lease.`,
 			if leader.isJob && !r.isHeldByCommand(cmd.Context(), leader) {
 				return errNoLeader(leader)
 			}
+			if leader.Identity == "" && leader.KubernetesLease.Decides() {
+				return fmt.Errorf("%s has no leader in Redis that could be asked, so delete the leader's Pod instead; %s", leader.Name, leader.KubernetesLease.Hint())
+			}
 			isWanted := func(identity string) bool { return to != "" && strings.HasPrefix(identity+"_", to+"_") }
 			if isWanted(leader.Identity) {
 				fmt.Fprint(cmd.OutOrStdout(), line(leader.Identity+" leads already"))
@@ -87,9 +90,12 @@ The Redis user must be allowed to write the lease.`,
 			if err != nil {
 				return err
 			}
-			if next.Identity == "" {
+			switch {
+			case next.Identity == "" && leader.KubernetesLease.Decides():
+				fmt.Fprint(cmd.OutOrStdout(), line(leader.Identity+" has left Redis; "+leader.KubernetesLease.Hint()))
+			case next.Identity == "":
 				fmt.Fprint(cmd.OutOrStdout(), line(leader.Identity+" has stepped down; nobody leads"))
-			} else {
+			default:
 				fmt.Fprint(cmd.OutOrStdout(), line(fmt.Sprintf("%s has stepped down; %s leads, epoch %d", leader.Identity, next.Identity, next.Epoch)))
 			}
 			if !isWanted(next.Identity) && willTakeBack(leader, next) {

@@ -23,6 +23,11 @@ func writeStatus(w io.Writer, c columns, list ...electionStatus) {
 	if len(jobs) > 0 {
 		writeJobs(w, c, jobs)
 	}
+	for _, s := range elections {
+		if s.Identity == "" && s.KubernetesLease.Decides() {
+			fmt.Fprint(w, "\n", line(s.Name+" has no leader in Redis, but "+s.KubernetesLease.Hint()))
+		}
+	}
 }
 
 func writeNodes(w io.Writer, nodes []leaseOnNode) {
@@ -94,6 +99,8 @@ func writeElections(w io.Writer, c columns, list ...electionStatus) {
 		}
 		if s.Identity != "" {
 			write(s.Namespace, s.Name, s.Identity, s.Epoch, since, s.Left, s.RenewalsMissed, s.Lease, s.Advertised, cmp.Or(describeRank(s.Rank), "-"))
+		} else if s.KubernetesLease.Decides() {
+			write(s.Namespace, s.Name, "?", s.Epoch, "-", "-", "-", "-", "-", "-")
 		} else if s.Group == nil || s.Epoch != 0 {
 			write(s.Namespace, s.Name, "-", s.Epoch, "-", "-", "-", "-", "-", "-")
 		}

@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/orlease"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -48,7 +50,7 @@ redlock status.`,
 			if kind, err := job.KindOf(cmd.Context(), c.Manager, keys); err == nil && kind == 0 { // it may yet begin
 				fmt.Fprint(cmd.ErrOrStderr(), noteUnknown(g.namespace, args[0]))
 			}
-			w := watcher{manager: c.Manager, keys: keys}
+			w := watcher{manager: c.Manager, keys: keys, name: scan.Name{Namespace: g.namespace, Name: args[0]}}
 			return w.follow(cmd.Context(), func(next change) error { return show(cmd.OutOrStdout(), next) })
 		},
 	}
@@ -68,6 +70,8 @@ type change struct {
 	Reason     redlock.EndReason `json:"reason,omitempty"`     // why the term or run of the last line has ended
 	LastRun    *runs.Summary     `json:"lastRun,omitempty"`    // of a job
 
+	KubernetesLease orlease.Lease `json:"kubernetesLease,omitzero"` // With it, somebody may lead although Identity is "".
+
 	candidate.Rank // of the leader
 
 	isJob bool
@@ -85,6 +89,9 @@ func showText(w io.Writer, c change) error {
 }
 
 func (c change) describeLeader() string {
+	if c.KubernetesLease.Decides() {
+		return "no leader in Redis; " + c.KubernetesLease.Hint()
+	}
 	text := "nobody leads"
 	if c.Identity != "" {
 		text = c.Identity + " leads"

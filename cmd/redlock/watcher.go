@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/orlease"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -17,6 +19,7 @@ const maxHeldWait, maxVacantWait = time.Minute, time.Second
 // watcher finds the changes of an election or a job. It decides with each read which of them the name is.
 type watcher struct {
 	manager *redlock.Manager
+	name    scan.Name
 	keys    candidate.Keys
 	shown   *sight // nil at first
 }
@@ -92,6 +95,9 @@ func (w *watcher) changeTo(ctx context.Context, s sight) change {
 	h := s.holder
 	c := change{
 		Time: time.Now(), Identity: h.HolderIdentity, Epoch: h.Epoch, Advertised: h.Advertised, Rank: h.Rank, LastRun: s.last, isJob: s.isJob,
+	}
+	if !h.Held() && !s.isJob {
+		c.KubernetesLease = orlease.Read(ctx, w.manager, w.name)
 	}
 	if !h.AcquireTime.IsZero() {
 		c.Since = &h.AcquireTime

@@ -14,8 +14,13 @@ groups:
         annotations:
           summary: "{{ $labels.name }}: do all candidates use the same Redis?"
       - alert: LeaderOnOneStore
-        expr: max by (name, store) (redlock_leader_election_store_missing) > 0
-        for: 2m # a failover of Redis, or a restart of the API server, is over by then
+        expr: max by (name, store) (redlock_leader_election_store_missing{store="lease"}) > 0
+        for: 30s # the term ends a few seconds before MaxAPIOutage, 2m; so scrape and evaluate at least every 30s
+        annotations:
+          summary: "{{ $labels.name }}: its leader cannot renew its Lease on the API server, and stops within MaxAPIOutage"
+      - alert: LeaderOnOneStore
+        expr: max by (name, store) (redlock_leader_election_store_missing{store="redis"}) > 0
+        for: 2m # a failover of Redis is over by then
         annotations:
           summary: "{{ $labels.name }}: its leader has lost the store {{ $labels.store }}, and leads on the other alone"
       - alert: LeaseNotRenewed
@@ -23,7 +28,7 @@ groups:
           sum by (name) (increase(redlock_leader_election_renewal_duration_seconds_count[5m]))
           - sum by (name) (increase(redlock_leader_election_renewal_duration_seconds_bucket{le="2.5"}[5m])) > 0.5
         annotations: # more than a RetryPeriod
-          summary: "{{ $labels.name }}: a renewal took long or failed; a leader stops at its RenewDeadline"
+          summary: "{{ $labels.name }}: a renewal in Redis took long or failed; without OrLease, a leader stops at its RenewDeadline"
       - alert: LeadershipLost
         expr: sum by (name, reason) (increase(redlock_leader_election_losses_total[15m])) > 0
         annotations:

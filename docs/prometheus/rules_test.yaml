@@ -73,7 +73,7 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: { name: ns/two }
-            exp_annotations: { summary: "ns/two: a renewal took long or failed; a leader stops at its RenewDeadline" }
+            exp_annotations: { summary: "ns/two: a renewal in Redis took long or failed; without OrLease, a leader stops at its RenewDeadline" }
       - alertname: LeadershipLost
         eval_time: 15m
         exp_alerts:

@@ -76,6 +76,26 @@ func TestPageShowsWhatIsWrong(t *testing.T) {
 	b.await(row("nightly") + `.includes("unknown\ntoo few nodes answer")`)
 }
 
+// cmd/redlock has the test that a real candidate writes this record.
+func TestPageShowsALongEpochWholeAndSaysWhenTheLeaseDecides(t *testing.T) {
+	w := newWorld(t, 1)
+	const epoch = "1798364404663598"
+	w.servers[0].Client().MSet(t.Context(), "{shop/nightly}:epoch", epoch, "{shop/operator}:epoch", epoch,
+		"{shop/operator}:term", "open:"+epoch+":15000:e1:lease:80807133.example.com")
+	w.candidate("nightly", "guestbook-controller-manager-67f65bbf4f-9mhq9")
+	b := newTab(t)
+	b.do(chromedp.Navigate(w.url))
+	b.await(row("nightly") + `.includes("epoch 1798364404663599 for ")`)
+	b.await(row("operator") + `.includes("the Lease decides\nkubectl get lease -n shop 80807133.example.com")`)
+	for _, width := range []int64{320, 390, 768, 1280} {
+		b.emulate(width, 800, "light")
+		b.take(fmt.Sprint("w", width), width, "light") //TMP
+		if eval[bool](b, `[...document.querySelectorAll(".epoch")].some(e => e.scrollWidth > e.clientWidth || e.clientWidth < 100)`) {
+			t.Errorf("%d pixels wide, the line of an epoch is cut off", width)
+		}
+	}
+}
+
 // Everybody who can write to Redis can choose names and identities.
 func TestNamesAndIdentitiesAreNeverMarkup(t *testing.T) {
 	const evil = `<img src=x onerror="document.title='taken'"><script>document.title='taken'</script>`

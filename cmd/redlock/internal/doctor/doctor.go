@@ -11,6 +11,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/redlock"
 )
 
 // Report is the result of all checks. Its JSON names are part of the command's interface.
@@ -54,6 +55,7 @@ type Options struct {
 	Keys       *candidate.Keys // of an election whose candidates have the same Redis user; may be nil
 	Samples    int             // of the latency
 	AddressTTL time.Duration   // of the candidates
+	OrLease    bool            // A Kubernetes Lease decides their election.
 }
 
 // Examine checks every node. It disturbs no election and leaves no key. If ctx ends first, the Report is incomplete.
@@ -80,7 +82,7 @@ func examineAsCluster(ctx context.Context, cluster *conn.Connection, address str
 }
 
 func examine(ctx context.Context, c *conn.Connection, o Options) Report {
-	v, err := c.Manager.Inspect(ctx)
+	v, err := inspect(ctx, c, o)
 	if err != nil {
 		v.Faults = []error{err}
 	}
@@ -109,7 +111,17 @@ func examine(ctx context.Context, c *conn.Connection, o Options) Report {
 		r.tryLease(ctx, c, trial.lease)
 	}
 	r.Setup = findSetup(kindOf(c.Nodes), servers, o.AddressTTL)
+	if o.OrLease {
+		r.Setup = setupForOrLease(r, servers)
+	}
 	return r
+}
+
+func inspect(ctx context.Context, c *conn.Connection, o Options) (redlock.Verdict, error) {
+	if o.OrLease {
+		return inspectForOrLease(ctx, c, o)
+	}
+	return c.Manager.Inspect(ctx)
 }
 
 var flagNames = strings.NewReplacer(

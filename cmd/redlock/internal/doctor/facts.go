@@ -16,6 +16,7 @@ type facts struct {
 	keepsData bool // through a crash, and when it is full; false if that is unknown
 	lacksID   bool // false for a server that does not answer
 	inCluster bool
+	evicts    bool
 
 	infoErr, configErr, waitErr error
 }
@@ -32,6 +33,7 @@ func askFacts(ctx context.Context, client *redis.Client) facts {
 		keepsData: syncs && !evictsCounters,
 		lacksID:   !info.Server().HasID() && (infoErr == nil || lacksRight(infoErr) || lacksCommand(infoErr)),
 		inCluster: info["cluster_enabled"] == "1",
+		evicts:    infoErr == nil && info["maxmemory"] != "0" && strings.Contains(info["maxmemory_policy"], "-"), // Only noeviction has no dash.
 		infoErr:   infoErr,
 		configErr: configErr,
 		waitErr:   client.Do(ctx, "WAIT", 1, 1).Err(), // for 1ms

@@ -28,6 +28,9 @@ type Setup struct {
 	Flags  string `json:"flags"`            // the line to copy; empty if it needs none
 	Advice string `json:"advice,omitempty"` // when other flags are right
 	Risk   string `json:"risk,omitempty"`   // what can still give two leaders with these flags
+
+	OrLease       bool `json:"orLease,omitempty"`       // A Kubernetes Lease decides who leads.
+	CarriesLeader bool `json:"carriesLeader,omitempty"` // Such a leader can outlive an outage of the API server.
 }
 
 const (

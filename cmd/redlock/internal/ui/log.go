@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/orlease"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/candidate"
@@ -55,6 +56,8 @@ type Election struct {
 	LastRun    *runs.Summary `json:"lastRun,omitempty"`    // of a job
 	IsJob      bool          `json:"isJob,omitempty"`      // the page shows it among the jobs
 	Group      string        `json:"group,omitempty"`      // of a shard
+
+	KubernetesLease orlease.Lease `json:"kubernetesLease,omitzero"` // With it, somebody may lead although Leader is "".
 
 	candidate.Rank // of the leader
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/orlease"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/backoff"
@@ -113,6 +114,7 @@ func (s *survey) readSome(ctx context.Context, sorted []scan.Name, found map[sca
 		}{
 			{readCost, true}, {readCost, len(s.each) > 0}, {jobCost, mayBeJob(found[n])}, {1, found[n]&scan.Group != 0}, {historyCost, withHistory},
 			{readCost, withHistory && r.Leader == "" && !r.IsJob}, // job.IsForgotten, whose other reads take the place of the history
+			{readCost, withHistory && !r.IsJob},                   // orlease.Read
 			{forgottenCost, !withHistory && !known && mayBeJob(found[n])},
 		} {
 			if cost.due {
@@ -124,14 +126,18 @@ func (s *survey) readSome(ctx context.Context, sorted []scan.Name, found map[sca
 }
 
 func (s *survey) readRow(ctx context.Context, r *row, n scan.Name, kind scan.Kind, withHistory bool) {
-	wasJob := r.IsJob
+	wasJob, lease := r.IsJob, r.KubernetesLease
 	r.Election, r.read = s.readElection(ctx, n, kind), time.Now()
+	r.KubernetesLease = lease
 	if r.Unknown {
 		r.IsJob = wasJob // it stays in its section
 		return
 	}
 	r.isGone = s.isGone(ctx, r.Election, n, kind, withHistory)
 	if withHistory && !r.isGone {
+		if !r.IsJob {
+			r.KubernetesLease = orlease.Read(ctx, s.cfg.Manager, n)
+		}
 		var err error
 		if r.stored, err = s.readHistory(ctx, n, r.Election); err == nil || candidate.IsForbidden(err) {
 			r.historyOf = Term{Leader: r.Leader, Epoch: r.Epoch, since: r.Since}
@@ -172,7 +178,11 @@ func (s *survey) readHistory(ctx context.Context, n scan.Name, e Election) ([]el
 	if e.IsJob {
 		return job.Runs(ctx, s.cfg.Manager, candidate.KeysOf(n.Namespace, n.Name), e.LastRun)
 	}
-	return election.History(ctx, s.cfg.Manager, n.Namespace, n.Name)
+	terms, err := election.History(ctx, s.cfg.Manager, n.Namespace, n.Name)
+	for i, t := range terms {
+		terms[i].Reason = e.KubernetesLease.Reword(t.Reason)
+	}
+	return terms, err
 }
 
 func (s *survey) readElection(ctx context.Context, n scan.Name, kind scan.Kind) Election {

@@ -112,10 +112,10 @@ function showNodes(nodes, now) {
 }
 
 function showElection(row, election, nodes, now, span) {
-  const { leader, epoch, since, left, lease, unknown } = election;
+  const { leader, epoch, since, left, lease, unknown, kubernetesLease } = election;
   const late = left < lease / 2; // renewals are missing
   row.element.className = unknown ? "unknown" : leader ? (late ? "late" : "") : "vacant";
-  const who = unknown ? "unknown" : leader ? short(leader) : "nobody leads";
+  const who = unknown ? "unknown" : leader ? short(leader) : kubernetesLease ? "the Lease decides" : "nobody leads";
   if (row.who.textContent !== who && row.who.textContent !== "") {
     announce(`${election.name}: ${leader ? `${who} leads` : who}`);
   }
@@ -128,6 +128,7 @@ function showElection(row, election, nodes, now, span) {
   const vacantSince = row.terms.at(-1)?.to;
   set(row.epoch, unknown ? "too few nodes answer"
     : leader ? [epoch && `epoch ${epoch}`, since && `for ${duration(now - Date.parse(since))}`].filter(Boolean).join(" ")
+    : kubernetesLease ? `kubectl get lease -n ${kubernetesLease.namespace} ${kubernetesLease.name}`
     : vacantSince ? `for ${duration(now - Date.parse(vacantSince))}` : "");
   row.bar.style.width = `${Math.min(100, (100 * left) / lease || 0)}%`;
   set(row.seconds, `${Math.ceil(left / 1000)} s left`);
