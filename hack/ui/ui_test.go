@@ -89,7 +89,6 @@ func TestPageShowsALongEpochWholeAndSaysWhenTheLeaseDecides(t *testing.T) {
 	b.await(row("operator") + `.includes("the Lease decides\nkubectl get lease -n shop 80807133.example.com")`)
 	for _, width := range []int64{320, 390, 768, 1280} {
 		b.emulate(width, 800, "light")
-		b.take(fmt.Sprint("w", width), width, "light") //TMP
 		if eval[bool](b, `[...document.querySelectorAll(".epoch")].some(e => e.scrollWidth > e.clientWidth || e.clientWidth < 100)`) {
 			t.Errorf("%d pixels wide, the line of an epoch is cut off", width)
 		}
