@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/pair"
 	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -106,16 +107,27 @@ func (t *orLeaseTerm) storeCopy(timeout time.Duration) error {
 	if err != nil {
 		return err
 	}
-	t.mu.Lock()
-	t.copy, t.copies, t.place = stored, t.copies+1, nil
-	isFirst := t.copies == 1
-	t.mu.Unlock()
+	isFirst := t.adoptCopy(stored, metadata) == 1
 	held, _ := stored.Context(context.Background()) // it ends with the copy
 	context.AfterFunc(held, func() { t.Held() })
 	if _, err := stored.Locate(); errors.Is(err, wire.ErrNoID) && isFirst {
 		t.store.info("Redis does not tell its ID, so this term lasts only while the Kubernetes Lease does", "reason", err.Error())
 	}
 	return t.locate(stored)
+}
+
+// adoptCopy makes c the latest copy, and returns its number. It first stores metadata that has changed while c was on its way.
+func (t *orLeaseTerm) adoptCopy(c *candidate.Copy, metadata string) pair.Copy {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for metadata != t.metadata {
+		metadata = t.metadata
+		t.mu.Unlock()
+		_ = c.SetMetadata(t.renewing, metadata) // Whoever has changed it got ErrInconclusive, and may try again.
+		t.mu.Lock()
+	}
+	t.copy, t.copies, t.place = c, t.copies+1, nil
+	return t.copies
 }
 
 // checkForOtherTerm returns an error while Redis has another term, and for two RetryPeriods after that. In that time the followers in
