@@ -105,6 +105,12 @@ func (t *orLeaseTerm) explainFailure() error {
 }
 
 // inconclusive is redlock.ErrInconclusive without its text, which blames the nodes of Redis.
-type inconclusive struct{ error }
+type inconclusive struct {
+	why error
 
-func (e inconclusive) Unwrap() []error { return []error{redlock.ErrInconclusive, e.error} }
+	// ended is the error of the caller's context, if that has ended the call.
+	ended error
+}
+
+func (e inconclusive) Error() string { return e.why.Error() }
+func (e inconclusive) Unwrap() error { return errors.Join(redlock.ErrInconclusive, e.why, e.ended) }

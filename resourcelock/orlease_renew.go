@@ -35,11 +35,17 @@ func (t *orLeaseTerm) start() {
 
 // monitorAPIServer ends the term if only a new process can use the API server again.
 func (t *orLeaseTerm) monitorAPIServer() {
-	if err := t.store.client.Monitor.Lead(t.renewing, t.leaseIsDue.send); err != nil {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.lose(candidate.Loss{Reason: redlock.LossUnreachable, Why: err})
+	err := t.store.client.Monitor.Lead(t.renewing, t.leaseIsDue.send)
+	if err == nil {
+		return
 	}
+	loss := candidate.Loss{Reason: redlock.LossUnreachable, Why: err}
+	if kubelease.EndsTerm(err) {
+		loss.Reason = redlock.LossGone
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.lose(loss)
 }
 
 func (t *orLeaseTerm) renewOn(isDue signal, renew func()) {
@@ -79,11 +85,11 @@ func (t *orLeaseTerm) Extend(ctx context.Context, _ time.Duration) error {
 // renewalError returns the error of a renewal whose context has ended.
 func (t *orLeaseTerm) renewalError(ended error) error {
 	if errors.Is(ended, context.Canceled) {
-		return inconclusive{ended}
+		return inconclusive{why: ended}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return inconclusive{t.explainFailure()}
+	return inconclusive{why: t.explainFailure(), ended: ended}
 }
 
 func (t *orLeaseTerm) leaseValidUntil() boottime.Instant {

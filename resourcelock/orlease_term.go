@@ -190,7 +190,7 @@ func (t *orLeaseTerm) Release(ctx context.Context, reason redlock.EndReason, end
 	case errors.Is(cause, redlock.ErrLockLost):
 		return cause
 	case leaseErr != nil && redisErr != nil:
-		return inconclusive{leaseErr}
+		return inconclusive{why: leaseErr}
 	default:
 		return nil
 	}

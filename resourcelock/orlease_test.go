@@ -238,3 +238,17 @@ func TestHealthCheckRunsOncePerRetryPeriod(t *testing.T) {
 		}
 	})
 }
+
+func TestRenewalThatNoStoreConfirmsEndsWithTheErrorOfItsContext(t *testing.T) {
+	inBoth(t, func(t *testing.T, s servers) {
+		leader := newCluster(t, s.withIDs()).start("leader")
+		leader.setFate(func(leaseserver.Request) leaseserver.Fate { return leaseserver.Fate{Refusal: errors.New("refused")} })
+		for _, link := range leader.toRedis {
+			link.Cut()
+		}
+		err := leader.lock.Update(t.Context(), recordOf(leader.lock, leaseDuration))
+		if !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, redlock.ErrInconclusive) {
+			t.Errorf("the error is %v", err)
+		}
+	})
+}
