@@ -22,7 +22,7 @@ forbid "$(echo ./redlock/internal/{quorum,witness,history,members})" 'redis|^net
 forbid ./election "^$module/resourcelock" "must not depend on the other way to elect"
 forbid ./shards "^$module/resourcelock" "must not depend on the other way to elect"
 forbid ./election 'sigs\.k8s\.io/controller-runtime' "must not need controller-runtime"
-forbid ./shards 'sigs\.k8s\.io/controller-runtime' "must not need controller-runtime"
+forbid "./shards ./redlockelect ./resourcelock" 'sigs\.k8s\.io/controller-runtime' "must not need controller-runtime"
 forbid ./resourcelock "^$module/election" "must not depend on the other way to elect"
 only_tests="^$module/(internal/testkit|test|hack)(/|$)"
 for gomod in go.mod examples/*/go.mod integrations/*/go.mod; do

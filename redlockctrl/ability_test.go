@@ -16,6 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/ndyakov/go-redlock/connect"
+	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/kubelock"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -36,7 +38,7 @@ func TestReplicaCanWorkIfTheAPIServerAnswersAndItsOwnCheckPasses(t *testing.T) {
 		if err := complete(&o); err != nil {
 			t.Fatal(err)
 		}
-		monitor, cluster, err := mgr.monitorAPIServer(Config{}, answering(t, status), o, nil, o.Logger)
+		monitor, cluster, err := mgr.monitorAPIServer(Config{}, answering(t, status), o, &kubelock.Config{Config: candidate.Config{Logger: o.Logger}})
 		if err != nil {
 			t.Fatal(err)
 		}

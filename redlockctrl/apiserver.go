@@ -5,20 +5,19 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/go-logr/logr"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kubeapi"
 	"github.com/ndyakov/go-redlock/internal/kubelease"
+	"github.com/ndyakov/go-redlock/internal/kubelock"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
-// monitorAPIServer returns the Monitor of the controllers' API server, and the rest.Config for the manager. lease is nil with Redis
-// alone. If the Lease is on that server, its requests go to the same Monitor.
-func (m *Manager) monitorAPIServer(c Config, cluster *rest.Config, o manager.Options, lease *resourcelock.Lease,
-	logger logr.Logger) (*kubeapi.Monitor, *rest.Config, error) {
+// monitorAPIServer returns the Monitor of the controllers' API server, and the rest.Config for the manager. If the lock has a Lease
+// on that server, it gets the same Monitor.
+func (m *Manager) monitorAPIServer(c Config, cluster *rest.Config, o manager.Options, lock *kubelock.Config) (*kubeapi.Monitor, *rest.Config, error) {
 	server, _, err := rest.DefaultServerUrlFor(cluster)
 	if err != nil {
 		return nil, nil, err
@@ -26,15 +25,15 @@ func (m *Manager) monitorAPIServer(c Config, cluster *rest.Config, o manager.Opt
 	endpoints := kubeapi.Endpoints{Server: server, Client: &http.Client{Transport: controllersTransport{m}}}
 	durations := kubeapi.Durations{LeaseDuration: *o.LeaseDuration, RetryPeriod: *o.RetryPeriod}
 	config := kubeapi.Config{
-		Durations: func() kubeapi.Durations { return durations }, Probe: endpoints.Live, IsReady: endpoints.IsReady, Log: logger.Info,
-		HasLease: lease != nil && isSameAccess(cluster, o.LeaderElectionConfig),
+		Durations: func() kubeapi.Durations { return durations }, Probe: endpoints.Live, IsReady: endpoints.IsReady, Log: lock.Logger.Info,
+		HasLease: lock.OrLease != nil && isSameAccess(cluster, o.LeaderElectionConfig),
 	}
 	if config.HasLease {
-		config.Probe = kubelease.Probe(lease.Client, o.LeaderElectionNamespace, lease.Name)
+		config.Probe = kubelease.Probe(lock.OrLease.Client, lock.Namespace, lock.OrLease.Name)
 	}
 	monitor := kubeapi.NewMonitor(config)
 	if config.HasLease {
-		lease.Client = kubelease.Monitored{LeasesGetter: lease.Client, Monitor: monitor}
+		lock.Monitor = monitor
 	}
 	if !c.NoWaitForAPIServer {
 		cluster = rest.CopyConfig(cluster)

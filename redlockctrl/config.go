@@ -15,6 +15,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/leaderflags"
 	"github.com/ndyakov/go-redlock/internal/textfile"
 )
 
@@ -155,7 +156,7 @@ type Config struct {
 	// then says "crashed". Requests that the dead process had sent may still arrive in the next term, and only fencing refuses them.
 	//
 	// The crash may be the fault of that replica, so the new process lets others go first for 20 LeaseDurations, five minutes by
-	// default. It leaves a free lease to them for a tenth of a RetryPeriod, and its Priority does not count. The five minutes double
+	// default. It leaves a free lease to them for up to 200ms, and its Priority does not count. The five minutes double
 	// each time the replica crashes again while it leads, up to about five hours. A term that lasts for an hour resets them.
 	//
 	// There is no proof in these cases, and the next leader waits until the lease has expired:
@@ -222,40 +223,22 @@ type Config struct {
 // BindFlags. Your flag then keeps its meaning, and the variable still gives the setting.
 func (c *Config) BindFlags(flags *flag.FlagSet) {
 	c.setDefaults()
-	name := cmp.Or(c.FlagName, "leader-elect-redis")
+	name := cmp.Or(c.FlagName, leaderflags.Prefix)
 	c.Redis.BindFlags(flags, name)
 	flags.BoolVar(&c.OrLease, name+"-or-lease", c.OrLease, "elect with the Kubernetes Lease, and use Redis for fast handovers and outages of the API server")
 	flags.BoolVar(&c.AndLease, name+"-and-lease", c.AndLease, "lead only with the Kubernetes Lease as well, during a migration")
 	flags.StringVar(&c.Name, name+"-name", c.Name, "`name` of the election in Redis; give each cluster its own (default: that of the Lease)")
-	flags.BoolFunc(name+"-proof-of-death", "end the term of a crashed leader as soon as its container starts again (default true)", c.setProofOfDeath)
+	leaderflags.BindProofOfDeath(flags, name, &c.NoProofOfDeath)
 	flags.Func(name+"-priority", "`number` that prefers this replica: the highest one leads; or set REDLOCK_PRIORITY", func(value string) error {
 		c.hasPriorityFlag = true
 		return c.setPriority("--"+name+"-priority", value)
 	})
 	const labelUsage = "`key` of a label for the leader's Pod, with the name of the Lease as its value"
-	bindUnlessTaken(flags, name, "label", labelUsage, func(source, value string) error {
+	leaderflags.BindUnlessTaken(flags, name, "label", labelUsage, func(source, value string) error {
 		c.setLabel(source, value) // NewManager checks it, like the field
 		return nil
 	})
 	c.durations.bindFlags(flags, name)
-}
-
-// bindUnlessTaken leaves a name to a program that has had such a flag for longer than this package: a second one would panic.
-func bindUnlessTaken(flags *flag.FlagSet, prefix, setting, usage string, set func(source, value string) error) {
-	name := prefix + "-" + setting
-	if flags.Lookup(name) != nil {
-		return
-	}
-	flags.Func(name, usage+"; or set "+textfile.Variable(setting), func(value string) error { return set("--"+name, value) })
-}
-
-func (c *Config) setProofOfDeath(value string) error {
-	isOn, err := strconv.ParseBool(value)
-	if err != nil {
-		return errors.New("give true or false")
-	}
-	c.NoProofOfDeath = !isOn
-	return nil
 }
 
 func (c *Config) readEnvironment() error {

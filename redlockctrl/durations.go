@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
-	"os"
 	"time"
 
 	"k8s.io/client-go/tools/leaderelection"
@@ -12,8 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/textfile"
-	"github.com/ndyakov/go-redlock/redlock"
+	"github.com/ndyakov/go-redlock/internal/leaderflags"
 )
 
 // durations are those that flags and variables give. The others are zero.
@@ -22,59 +20,30 @@ type durations struct {
 	maxOutage           duration
 }
 
-// duration is a value, and what the user calls it.
-type duration struct {
-	value  time.Duration
-	source string
-}
+type duration = leaderflags.Duration
 
-func (d duration) String() string { return fmt.Sprintf("%s is %v", d.source, d.value) }
-
-type durationSetting struct {
-	target      *duration
-	name, usage string
-	least       time.Duration
-}
-
-func (d *durations) settings() []durationSetting {
-	return []durationSetting{
-		{target: &d.lease, name: "lease-duration", least: 10 * time.Millisecond, // the allowance for clock drift must leave something
-			usage: "`duration` until a crashed leader is replaced; the other two durations follow it"},
-		{target: &d.renew, name: "renew-deadline", least: time.Millisecond,
-			usage: "`duration` for which a leader tries to renew its lease"},
-		{target: &d.retry, name: "retry-period", least: time.Millisecond,
-			usage: "`duration` between two renewals"},
-		{target: &d.maxOutage, name: "max-api-outage", least: time.Millisecond,
-			usage: "`duration` for which a leader goes on without the API server, and the longest wait for the next one (default 8 lease durations)"},
+func (d *durations) settings() []leaderflags.DurationSetting {
+	return []leaderflags.DurationSetting{
+		{Target: &d.lease, Name: "lease-duration", Least: 10 * time.Millisecond, // the allowance for clock drift must leave something
+			Usage: "`duration` until a crashed leader is replaced; the other two durations follow it"},
+		{Target: &d.renew, Name: "renew-deadline", Least: time.Millisecond,
+			Usage: "`duration` for which a leader tries to renew its lease"},
+		{Target: &d.retry, Name: "retry-period", Least: time.Millisecond,
+			Usage: "`duration` between two renewals"},
+		leaderflags.MaxAPIOutage(&d.maxOutage),
 	}
-}
-
-func (s durationSetting) set(source, text string) error {
-	text = textfile.Trim(text)
-	value, err := time.ParseDuration(text)
-	if err != nil {
-		return textfile.Invalid(source, text, "duration")
-	}
-	if value < s.least || value > redlock.MaxExpiry {
-		return fmt.Errorf("%s is %v: give a duration from %v to %v, or leave the setting out", source, value, s.least, redlock.MaxExpiry)
-	}
-	*s.target = duration{value, source}
-	return nil
 }
 
 func (d *durations) bindFlags(flags *flag.FlagSet, prefix string) {
 	for _, s := range d.settings() {
-		bindUnlessTaken(flags, prefix, s.name, s.usage, s.set)
+		s.Bind(flags, prefix)
 	}
 }
 
 func (d *durations) readEnvironment() error {
 	for _, s := range d.settings() {
-		variable := textfile.Variable(s.name)
-		if text := os.Getenv(variable); text != "" && s.target.value == 0 {
-			if err := s.set(variable, text); err != nil {
-				return err
-			}
+		if err := s.ReadEnvironment(); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -87,45 +56,45 @@ func (c *Config) applyDurations(o *manager.Options) error {
 	}
 	d := c.durations.completedBy(*o)
 	hasRedis := len(c.Redis.Addresses) > 0
-	outage := cmp.Or(d.maxOutage, duration{c.MaxAPIOutage, "Config.MaxAPIOutage"})
-	if hasRedis && outage.value > 0 && outage.value < d.lease.value {
-		return fmt.Errorf("%v, and %v: the lease duration must not be longer", d.lease, outage)
+	outage := cmp.Or(d.maxOutage, duration{Value: c.MaxAPIOutage, Source: "Config.MaxAPIOutage"})
+	if err := leaderflags.CheckMaxAPIOutage(outage, d.lease); hasRedis && err != nil {
+		return err
 	}
-	c.MaxAPIOutage = outage.value
+	c.MaxAPIOutage = outage.Value
 	if c.durations == (durations{maxOutage: d.maxOutage}) {
 		return nil
 	}
 	if err := d.check(); err != nil {
 		return err
 	}
-	stored := d.lease.value.Truncate(time.Second)
-	if !hasRedis && o.LeaderElection && stored <= d.renew.value { // a follower could take over from a leader that still works
+	stored := d.lease.Value.Truncate(time.Second)
+	if !hasRedis && o.LeaderElection && stored <= d.renew.Value { // a follower could take over from a leader that still works
 		return fmt.Errorf("%v, of which a Kubernetes Lease keeps %v, and %v: give a lease duration in whole seconds", d.lease, stored, d.renew)
 	}
-	o.LeaseDuration, o.RenewDeadline, o.RetryPeriod = &d.lease.value, &d.renew.value, &d.retry.value
+	o.LeaseDuration, o.RenewDeadline, o.RetryPeriod = &d.lease.Value, &d.renew.Value, &d.retry.Value
 	return nil
 }
 
 // completedBy returns all three durations. With a new LeaseDuration those of o do not count: they were chosen for another one.
 func (d durations) completedBy(o manager.Options) durations {
-	if d.lease.value != 0 {
-		d.renew = cmp.Or(d.renew, duration{d.lease.value * 2 / 3, "the renew deadline that follows " + d.lease.source})
-		d.retry = cmp.Or(d.retry, duration{d.renew.value / 5, "the retry period that follows it"})
+	if d.lease.Value != 0 {
+		d.renew = cmp.Or(d.renew, duration{Value: d.lease.Value * 2 / 3, Source: "the renew deadline that follows " + d.lease.Source})
+		d.retry = cmp.Or(d.retry, duration{Value: d.renew.Value / 5, Source: "the retry period that follows it"})
 		return d
 	}
-	d.lease = duration{ptr.Deref(o.LeaseDuration, 0), "Options.LeaseDuration"}
-	d.renew = cmp.Or(d.renew, duration{ptr.Deref(o.RenewDeadline, 0), "Options.RenewDeadline"})
-	d.retry = cmp.Or(d.retry, duration{ptr.Deref(o.RetryPeriod, 0), "Options.RetryPeriod"})
-	candidate.DefaultDurations(&d.lease.value, &d.renew.value, &d.retry.value)
+	d.lease = duration{Value: ptr.Deref(o.LeaseDuration, 0), Source: "Options.LeaseDuration"}
+	d.renew = cmp.Or(d.renew, duration{Value: ptr.Deref(o.RenewDeadline, 0), Source: "Options.RenewDeadline"})
+	d.retry = cmp.Or(d.retry, duration{Value: ptr.Deref(o.RetryPeriod, 0), Source: "Options.RetryPeriod"})
+	candidate.DefaultDurations(&d.lease.Value, &d.renew.Value, &d.retry.Value)
 	return d
 }
 
 // check has the rules of client-go, which would apply them only in Start, and name no setting.
 func (d durations) check() error {
 	switch {
-	case d.lease.value <= d.renew.value:
+	case d.lease.Value <= d.renew.Value:
 		return fmt.Errorf("%v, and %v: make the renew deadline shorter than the lease duration", d.lease, d.renew)
-	case d.renew.value <= time.Duration(leaderelection.JitterFactor*float64(d.retry.value)):
+	case d.renew.Value <= time.Duration(leaderelection.JitterFactor*float64(d.retry.Value)):
 		return fmt.Errorf("%v, and %v: make the renew deadline longer than %v retry periods", d.renew, d.retry, leaderelection.JitterFactor)
 	}
 	return nil

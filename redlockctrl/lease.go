@@ -10,15 +10,15 @@ import (
 	"k8s.io/client-go/transport"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
-	"github.com/ndyakov/go-redlock/resourcelock"
+	"github.com/ndyakov/go-redlock/internal/kubelock"
 )
 
 // leaseOf returns the Kubernetes Lease that a manager with these options would hold. Its client has no rate limit: the controllers could
 // use up a shared one, and the election paces its requests itself.
-func (m *Manager) leaseOf(cluster *rest.Config, o manager.Options) (_ *resourcelock.Lease, err error) {
+func (m *Manager) leaseOf(cluster *rest.Config, o manager.Options) (_ *kubelock.Lease, err error) {
 	config := rest.AddUserAgent(rest.CopyConfig(cmp.Or(o.LeaderElectionConfig, cluster)), "leader-election")
 	config.RateLimiter, config.QPS = nil, -1
-	lease := &resourcelock.Lease{Name: o.LeaderElectionID, Labels: o.LeaderElectionLabels}
+	lease := &kubelock.Lease{Name: o.LeaderElectionID, Labels: o.LeaderElectionLabels}
 	if o.LeaderElectionConfig != nil {
 		lease.Client, err = coordinationv1client.NewForConfig(config)
 		return lease, err

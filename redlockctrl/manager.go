@@ -15,10 +15,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/ndyakov/go-redlock/connect"
-	"github.com/ndyakov/go-redlock/internal/electorhook"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kubeapi"
-	"github.com/ndyakov/go-redlock/internal/kubelease"
+	"github.com/ndyakov/go-redlock/internal/kubelock"
 	"github.com/ndyakov/go-redlock/internal/leadermetrics"
+	"github.com/ndyakov/go-redlock/internal/redislog"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
@@ -35,7 +36,7 @@ type Manager struct {
 	// address of Redis.
 	Lock *resourcelock.Lock
 
-	elector    electorhook.Lock
+	core       *kubelock.Lock // This is Lock, with the methods that are not for users.
 	ready      *readiness
 	events     *events
 	label      *leaderLabel            // nil without Config.Label, or outside of a Pod
@@ -162,7 +163,7 @@ func (m *Manager) buildOnRedis(c Config, cluster *rest.Config, o manager.Options
 	if c.Redis.Manager.Logger.IsZero() {
 		c.Redis.Manager.Logger = logger
 	}
-	logRedisTo(logger.WithName("go-redis"), c.OrLease)
+	redislog.SendTo(logger.WithName("go-redis"), c.OrLease)
 	if m.Redis, err = connect.Open(c.Redis); err != nil {
 		return err
 	}
@@ -181,21 +182,21 @@ func (m *Manager) buildOnRedis(c Config, cluster *rest.Config, o manager.Options
 	}
 	var monitor *kubeapi.Monitor
 	if !c.AndLease { // With AndLease, an outage of the API server ends the process.
-		if monitor, cluster, err = m.monitorAPIServer(c, cluster, o, lock.OrLease, logger); err != nil {
+		if monitor, cluster, err = m.monitorAPIServer(c, cluster, o, &lock); err != nil {
 			return err
 		}
 		lock.CanWork = canWork(monitor, c.CanWork)
 	}
-	if m.Lock, err = resourcelock.New(lock); err != nil {
+	if m.core, err = kubelock.New(lock); err != nil {
 		return err
 	}
+	m.Lock = (*resourcelock.Lock)(m.core)
 	m.ready = &readiness{lock: lock, probeStores: m.Lock.Probe}
-	m.elector = electorhook.ForManager(m.Lock)
-	o.LeaderElectionResourceLockInterface, o.BaseContext = m.elector, baseContext(m.Lock, o.BaseContext)
+	o.LeaderElectionResourceLockInterface, o.BaseContext = m.core.Campaign(nil), baseContext(m.Lock, o.BaseContext)
 	if m.Manager, err = manager.New(cluster, o); err != nil {
 		return err
 	}
-	m.logElection(c, lock)
+	m.core.LogStart(m.Redis.String(), c.Redis.Manager.Volatile)
 	if c.StopTimeout > 0 {
 		err = m.AddHealthzCheck(checkName, m.Lock.Check)
 	}
@@ -207,35 +208,15 @@ func (m *Manager) buildOnRedis(c Config, cluster *rest.Config, o manager.Options
 	return errors.Join(err, m.Add(m.Lock), m.Add(last), m.AddReadyzCheck(checkName, m.ready.check))
 }
 
-// logElection logs the first line, by which a reader knows what to expect of an outage and of a crash.
-func (m *Manager) logElection(c Config, lock resourcelock.Config) {
-	proof := "yes"
-	switch {
-	case c.NoProofOfDeath:
-		proof = "no: it is turned off"
-	case !m.elector.HasProofOfDeath():
-		proof = "no: this process does not see the termination log of a container in a Pod"
-	}
-	logger := lock.Logger.WithValues("redis", m.Redis.String(), "lease", m.Lock.Describe(), "leaseDuration", lock.LeaseDuration.String(),
-		"proofOfDeath", proof, "volatile", c.Redis.Manager.Volatile, "priority", lock.Priority)
-	switch {
-	case c.OrLease:
-		logger.Info("Electing with a Kubernetes Lease; Redis carries the leader through an outage of the API server",
-			"maxAPIOutage", kubelease.MaxOutage(lock.MaxAPIOutage, lock.LeaseDuration).String())
-	case c.AndLease:
-		logger.Info("Electing with a Kubernetes Lease and Redis; the leader needs both")
-	default:
-		logger.Info("Electing in Redis alone")
-	}
-}
-
-func (m *Manager) lockConfig(c Config, o manager.Options, logger logr.Logger) resourcelock.Config {
-	lock := resourcelock.Config{
-		Manager: m.Redis.Manager, Namespace: o.LeaderElectionNamespace, Name: cmp.Or(c.Name, o.LeaderElectionID),
-		Identity: c.Identity, Advertise: c.Advertise, Logger: logger,
-		LeaseDuration: *o.LeaseDuration, RetryPeriod: *o.RetryPeriod, MaxAPIOutage: c.MaxAPIOutage,
-		QuorumFencing: true, FenceFloor: c.FenceFloor, FastHandover: true, EventRecorder: m.events, ProofOfDeath: !c.NoProofOfDeath,
-		HealthCheck: c.HealthCheck, FailureThreshold: c.FailureThreshold, StopTimeout: c.StopTimeout,
+func (m *Manager) lockConfig(c Config, o manager.Options, logger logr.Logger) kubelock.Config {
+	lock := kubelock.Config{
+		Config: candidate.Config{
+			Manager: m.Redis.Manager, Namespace: o.LeaderElectionNamespace, Name: cmp.Or(c.Name, o.LeaderElectionID),
+			Identity: c.Identity, Advertise: c.Advertise, Logger: logger, RetryPeriod: *o.RetryPeriod,
+			QuorumFencing: true, FenceFloor: c.FenceFloor, ProofOfDeath: !c.NoProofOfDeath,
+			HealthCheck: c.HealthCheck, FailureThreshold: c.FailureThreshold, StopTimeout: c.StopTimeout,
+		},
+		LeaseDuration: *o.LeaseDuration, MaxAPIOutage: c.MaxAPIOutage, FastHandover: true, EventRecorder: m.events,
 	}
 	switch {
 	case !c.AndLease:

@@ -19,9 +19,10 @@ import (
 
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/kubelock"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
-	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
 // test/envtest has the tests with an API server: of an operator that adopts this package, and of the migration.
@@ -83,8 +84,8 @@ func TestReplicaIsNotReadyOnARedisThatWouldRefuseTheLease(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer m.Close()
-	r := &readiness{lock: resourcelock.Config{Manager: m, Name: "id", LeaseDuration: time.Minute}}
-	lock, err := resourcelock.New(r.lock)
+	r := &readiness{lock: kubelock.Config{Config: candidate.Config{Manager: m, Name: "id"}, LeaseDuration: time.Minute}}
+	lock, err := kubelock.New(r.lock)
 	if err != nil {
 		t.Fatal(err)
 	}

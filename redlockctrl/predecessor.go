@@ -8,14 +8,14 @@ import (
 
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/kubelock"
 	"github.com/ndyakov/go-redlock/redlock"
-	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
 // predecessor is a Runnable of the leader that reports how the term before has ended. The former leader cannot: its process ends
 // before the next scrape, after a step-down as after a loss. The alert LeadershipLost tells the two apart by this report.
 type predecessor struct {
-	lock     resourcelock.Config
+	lock     kubelock.Config
 	released prometheus.Gauge
 }
 

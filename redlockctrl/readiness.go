@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
-	"github.com/ndyakov/go-redlock/resourcelock"
+	"github.com/ndyakov/go-redlock/internal/kubelock"
 )
 
 // readiness finds out whether this replica could lead. Once is enough: it stops a rollout with a bad Secret, and a later outage of
@@ -19,7 +19,7 @@ import (
 // A webhook gets requests only when its Pod is ready, so readiness must not wait for anything that may need a conversion webhook.
 // The cache may, and Runnables start after it: so this is no Runnable. A FenceFloor may too: so it counts only without webhooks.
 type readiness struct {
-	lock        resourcelock.Config
+	lock        kubelock.Config
 	probeStores func(context.Context) error
 
 	hasWebhooks   atomic.Bool

@@ -44,7 +44,7 @@ func (m *Manager) Start(ctx context.Context) error {
 	defer cancel()
 	group.Go(func() { m.ready.run(background) })
 	group.Go(func() { m.events.run(background) })
-	group.Go(func() { m.elector.EndCrashedTerm(background) })
+	group.Go(func() { m.core.EndCrashedTerm(background) })
 	for _, c := range m.collectors {
 		if err := metrics.Registry.Register(c); err != nil { // several candidates in one process, as in a test
 			m.GetLogger().Error(err, "The metrics of the election are not served")

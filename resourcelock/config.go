@@ -2,15 +2,14 @@ package resourcelock
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/go-logr/logr"
+	coordinationv1client "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/kubelease"
-	"github.com/ndyakov/go-redlock/internal/leadermetrics"
+	"github.com/ndyakov/go-redlock/internal/kubelock"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -117,62 +116,30 @@ type Config struct {
 	FastHandover bool
 }
 
+// Lease names the Kubernetes Lease that a candidate holds beside its lease in Redis. It is in Config.Namespace, and the client needs
+// the rights get, create and update on it.
+type Lease struct {
+	// Client is that of a cluster, such as clientset.CoordinationV1().
+	Client coordinationv1client.LeasesGetter
+
+	// Name is the name of the Lease. Defaults to Config.Name.
+	Name string
+
+	// Labels are added to the Lease. Optional.
+	Labels map[string]string
+}
+
 // New returns a lock. It does no I/O. An error names the field of cfg and its value.
 func New(cfg Config) (*Lock, error) {
-	lease, renewDeadline, retryPeriod := cfg.LeaseDuration, time.Duration(0), cfg.RetryPeriod
-	candidate.DefaultDurations(&lease, &renewDeadline, &retryPeriod)
-	c, err := candidate.New(candidate.Config{
-		Manager: cfg.Manager, Namespace: cfg.Namespace, Name: cfg.Name, Identity: cfg.Identity, Advertise: cfg.Advertise,
-		QuorumFencing: cfg.QuorumFencing, FenceFloor: cfg.FenceFloor, Priority: cfg.Priority, CanWork: cfg.CanWork,
-		HealthCheck: cfg.HealthCheck, FailureThreshold: cfg.FailureThreshold, RetryPeriod: retryPeriod, StopTimeout: cfg.StopTimeout,
-		ProofOfDeath: cfg.ProofOfDeath, Logger: cfg.Logger.WithValues("lease", cfg.Namespace+"/"+cfg.Name),
+	l, err := kubelock.New(kubelock.Config{
+		Config: candidate.Config{
+			Manager: cfg.Manager, Namespace: cfg.Namespace, Name: cfg.Name, Identity: cfg.Identity, Advertise: cfg.Advertise,
+			QuorumFencing: cfg.QuorumFencing, FenceFloor: cfg.FenceFloor, Priority: cfg.Priority, CanWork: cfg.CanWork,
+			HealthCheck: cfg.HealthCheck, FailureThreshold: cfg.FailureThreshold, RetryPeriod: cfg.RetryPeriod,
+			StopTimeout: cfg.StopTimeout, ProofOfDeath: cfg.ProofOfDeath, Logger: cfg.Logger,
+		},
+		LeaseDuration: cfg.LeaseDuration, MaxAPIOutage: cfg.MaxAPIOutage, EventRecorder: cfg.EventRecorder, FastHandover: cfg.FastHandover,
+		OrLease: (*kubelock.Lease)(cfg.OrLease), AndLease: (*kubelock.Lease)(cfg.AndLease),
 	})
-	if err != nil {
-		return nil, fmt.Errorf("resourcelock: Config.%w", err)
-	}
-	if err := cfg.checkTTL(cfg.LeaseDuration); err != nil && cfg.LeaseDuration != 0 {
-		return nil, fmt.Errorf("resourcelock: Config.LeaseDuration is %v: %w", cfg.LeaseDuration, err)
-	}
-	if cfg.RetryPeriod < 0 {
-		return nil, fmt.Errorf("resourcelock: Config.RetryPeriod is %v: it must not be negative", cfg.RetryPeriod)
-	}
-	if d := cfg.MaxAPIOutage; d != 0 && (d < cfg.LeaseDuration || d > kubelease.MaxDuration) {
-		return nil, fmt.Errorf("resourcelock: Config.MaxAPIOutage is %v: it must be from the LeaseDuration to %v", d, kubelease.MaxDuration)
-	}
-	cfg.Identity = c.Identity
-	l := &Lock{cfg: cfg, candidate: c, metrics: leadermetrics.Attach(c), retryPeriod: retryPeriod, contexts: make(map[*workContext]struct{})}
-	if l.store, err = newStore(l); err != nil {
-		return nil, fmt.Errorf("resourcelock: Config.%w", err)
-	}
-	return l, nil
-}
-
-func (c Config) checkTTL(ttl time.Duration) error {
-	if ttl < time.Millisecond || ttl > redlock.MaxExpiry {
-		return fmt.Errorf("a lease lasts from 1ms to %v", redlock.MaxExpiry)
-	}
-	if c.Manager.Validity(ttl) <= 0 {
-		return fmt.Errorf("it must be longer than the clock drift that is allowed for")
-	}
-	return nil
-}
-
-// ttl returns the TTL of a new term, given the elector's record.
-func (c Config) ttl(want rl.LeaderElectionRecord) (time.Duration, error) {
-	if elector := time.Duration(want.LeaseDurationSeconds) * time.Second; c.LeaseDuration != 0 {
-		if c.LeaseDuration < elector { // the lease could expire between two renewals
-			return 0, fmt.Errorf("resourcelock.Config.LeaseDuration is %v, and the elector's LeaseDuration is %v: "+
-				"set both to the same value, or do not set the first one", c.LeaseDuration, elector)
-		}
-		return c.LeaseDuration, nil
-	}
-	if want.LeaseDurationSeconds <= 0 {
-		return 0, fmt.Errorf("LeaseDurationSeconds is %d: client-go truncates LeaseDuration to whole seconds; "+
-			"set resourcelock.Config.LeaseDuration to the exact duration", want.LeaseDurationSeconds)
-	}
-	ttl := time.Duration(want.LeaseDurationSeconds) * time.Second
-	if err := c.checkTTL(ttl); err != nil {
-		return 0, fmt.Errorf("LeaseDurationSeconds is %d: %w", want.LeaseDurationSeconds, err)
-	}
-	return ttl, nil
+	return (*Lock)(l), err
 }

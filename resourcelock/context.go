@@ -2,11 +2,14 @@ package resourcelock
 
 import (
 	"context"
-	"errors"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/redlock"
 )
+
+// ErrSteppedDown says that the leader was asked to step down, or is unhealthy.
+//
+// Deprecated: Use election.ErrSteppedDown, which is the same value and stands beside the other causes, such as election.ErrLost.
+var ErrSteppedDown = candidate.ErrSteppedDown
 
 // Context returns a copy of parent for one LeaderElector.Run. It is cancelled
 //   - with the cause election.ErrLost, which is also redlock.ErrLockLost, when the lease is lost, so that the elector stops leading
@@ -21,12 +24,10 @@ import (
 // returned: it frees the context, and releases a lease that was lost or whose leader has stepped down. Others would otherwise wait
 // until its TTL has ended.
 func (l *Lock) Context(parent context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := l.newContext(parent, nil)
-	stopChecking := l.candidate.StartChecks(ctx)
+	ctx, cancel := l.core().Context(parent)
 	return ctx, func() {
 		cancel()
-		stopChecking()
-		l.releaseStopped()
+		l.core().ReleaseStopped()
 	}
 }
 
@@ -38,75 +39,12 @@ func (l *Lock) BaseContext() context.Context { return l.BaseContextFrom(context.
 
 // BaseContextFrom is BaseContext for a program that has a base context of its own.
 func (l *Lock) BaseContextFrom(parent context.Context) context.Context {
-	base, _ := l.newContext(parent, ErrSteppedDown) // the manager then stops its Runnables in order
-	return base
+	return l.core().BaseContextFrom(parent)
 }
 
 // Start implements a controller-runtime Runnable: after mgr.Add(lock) the manager stops as soon as the lease of a leader is
 // lost. Start returns election.ErrLost then, election.ErrSteppedDown when the leader steps down, and nil when ctx ends.
-func (l *Lock) Start(ctx context.Context) error {
-	l.managed.Store(true)
-	ctx, cancel := l.newContext(ctx, redlock.ErrNotHeld)
-	defer cancel()
-	defer l.candidate.StartChecks(ctx)()
-	<-ctx.Done()
-	if cause := context.Cause(ctx); errors.Is(cause, redlock.ErrLockLost) || errors.Is(cause, ErrSteppedDown) {
-		return l.wrap("leading", cause)
-	}
-	if t := l.candidate.Leading(); t != nil { // the manager stops, and the StopTimeout begins
-		t.Stop(candidate.ErrStopping)
-	}
-	return nil
-}
+func (l *Lock) Start(ctx context.Context) error { return l.core().Start(ctx) }
 
 // NeedLeaderElection returns false: a manager starts the lock whether or not it leads.
 func (l *Lock) NeedLeaderElection() bool { return false }
-
-// workContext is the context of work that belongs to the current term, or to the next.
-type workContext struct {
-	candidate.Pending
-	cancel   context.CancelCauseFunc
-	survives error // a cause that does not end it, or nil
-}
-
-// newContext returns a copy of parent that cancelContexts ends, for every cause but the one that it survives.
-func (l *Lock) newContext(parent context.Context, survives error) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(parent)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if t := l.term; t != nil && t.led && !t.held() {
-		cancel(candidate.ErrLost)
-		return ctx, func() {}
-	}
-	work := &workContext{Pending: candidate.Pending{Context: ctx}, cancel: cancel, survives: survives}
-	if t := l.term; t != nil && t.led {
-		work.Begin(t.Term)
-	}
-	l.contexts[work] = struct{}{}
-	return work, func() {
-		l.mu.Lock()
-		delete(l.contexts, work)
-		l.mu.Unlock()
-		cancel(context.Canceled)
-	}
-}
-
-// cancelContexts ends the work of t. It reports false, and does nothing, unless t is the current term.
-func (l *Lock) cancelContexts(t *term, cause error) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.term != t {
-		return false
-	}
-	l.cancelContextsLocked(cause)
-	return true
-}
-
-func (l *Lock) cancelContextsLocked(cause error) {
-	for work := range l.contexts {
-		if !errors.Is(cause, work.survives) {
-			work.cancel(cause)
-			delete(l.contexts, work)
-		}
-	}
-}

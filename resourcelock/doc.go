@@ -1,9 +1,9 @@
 // Package resourcelock implements client-go's resourcelock.Interface with a lease in Redis. An unmodified
 // leaderelection.LeaderElector and an unmodified controller-runtime manager can elect with it.
 //
-// Use it if your program already runs client-go's elector. An operator gets the same lock with less code from package redlockctrl. A
-// new program is better served by package election, which keeps the lease until the work has returned. The guide is
-// docs/elections.md#with-client-go.
+// Most programs get the same lock with less code: from package redlockelect for client-go's elector, or from package redlockctrl for
+// a manager. Use this package to elect in Redis alone under client-go's elector, or for settings that those packages lack. A new
+// program is better served by package election, which keeps the lease until the work has returned.
 //
 // # With client-go
 //
@@ -17,7 +17,10 @@
 //	defer cancel()
 //	leaderelection.RunOrDie(ctx, leaderelection.LeaderElectionConfig{Lock: lock, ...})
 //
-// That context ends as soon as the lease is lost, before anybody else can lead. client-go alone would continue: it gives up one
+// This lock has no Kubernetes Lease, so it does not exclude replicas that still run a LeaseLock. To replace one in a rolling update,
+// set Config.OrLease, or follow docs/migrating.md#from-a-lease-to-redis-alone.
+//
+// The context ends as soon as the lease is lost, before anybody else can lead. client-go alone would continue: it gives up one
 // RenewDeadline after its first failed renewal, which is up to 12s after the last successful one with the usual durations.
 //
 // The lock does not release a lost lease while the work may still run. So the next leader waits until the TTL has ended, even if Redis

@@ -2,71 +2,61 @@ package resourcelock
 
 import (
 	"context"
-	"fmt"
 	"net/http"
-	"sync"
-	"sync/atomic"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	coordinationv1 "k8s.io/api/coordination/v1"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
-	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/leadermetrics"
-	"github.com/ndyakov/go-redlock/redlock"
+	"github.com/ndyakov/go-redlock/internal/kubelock"
 )
 
 // Lock is one candidate: it implements client-go's resourcelock.Interface with a lease in Redis. It belongs to one
 // LeaderElector or manager. It is safe for concurrent use.
-type Lock struct {
-	cfg       Config
-	candidate *candidate.Candidate
-	metrics   *leadermetrics.Metrics
-	store     store
-
-	retryPeriod    time.Duration
-	eventSubject   func() *coordinationv1.Lease // nil without a Kubernetes Lease
-	hasManagerLock bool                         // the elector calls a managerLock, and so never Get
-
-	managed atomic.Bool          // Start was called: the manager ends its elector only when the Runnables have returned
-	stopped atomic.Pointer[term] // the last one in which the elector stopped leading, until releaseLost
-
-	mu          sync.Mutex                // never held across the network
-	term        *term                     // the current one, or a lost one in which the elector has not stopped leading yet
-	contexts    map[*workContext]struct{} // that have not ended
-	hasLed      bool                      // the elector has reported that it leads, in any term
-	electorTTL  time.Duration             // of the last attempt to acquire
-	holderTTL   time.Duration             // of the last observed term
-	reported    *observation              // returned by the last Get
-	reportedTo  <-chan struct{}           // Done of the context of that Get: an elector uses one context until it leads
-	pausedUntil time.Time                 // this candidate does not acquire the lease before
-}
+type Lock kubelock.Lock
 
 var _ rl.Interface = (*Lock)(nil)
 
+func (l *Lock) core() *kubelock.Lock { return (*kubelock.Lock)(l) }
+
+// Get returns the record of the current holder, or a record without a holder when the lease is free. It returns NotFound only
+// if the lease was never held. Problems with Redis are reported as other errors.
+//
+// The raw bytes change with every renewal and with every change of holder, and only then. With OrLease or AndLease they change with
+// every call, and there is no NotFound.
+func (l *Lock) Get(ctx context.Context) (*rl.LeaderElectionRecord, []byte, error) {
+	return l.core().Get(ctx)
+}
+
+// Create makes one attempt to acquire the lease. It returns AlreadyExists when somebody holds the lease.
+func (l *Lock) Create(ctx context.Context, ler rl.LeaderElectionRecord) error {
+	return l.core().Create(ctx, ler)
+}
+
+// Update renews the lease if this candidate holds it, and makes one attempt to acquire it otherwise. With an empty
+// HolderIdentity it releases the lease. It never returns a Conflict: client-go retries a release without end after one.
+//
+// If Update returns an error for a renewal, it can be called again: the term is the same.
+func (l *Lock) Update(ctx context.Context, ler rl.LeaderElectionRecord) error {
+	return l.core().Update(ctx, ler)
+}
+
+// RecordEvent records an event of client-go on the Lease object that client-go would use, if there is an EventRecorder. The event
+// "stopped leading" ends the term: then the lock may acquire the lease again.
+func (l *Lock) RecordEvent(s string) { l.core().RecordEvent(s) }
+
 // Identity returns the name of this candidate.
-func (l *Lock) Identity() string { return l.cfg.Identity }
+func (l *Lock) Identity() string { return l.core().Identity() }
 
 // Describe returns namespace/name.
-func (l *Lock) Describe() string { return l.candidate.Election }
+func (l *Lock) Describe() string { return l.core().Describe() }
 
 // Epoch returns the epoch of the current term of this candidate. It is 0 when the candidate does not hold the lease, and always 0
 // with a Redlock Manager without Config.QuorumFencing.
-func (l *Lock) Epoch() uint64 {
-	if t := l.currentTerm(); t.held() {
-		return t.Epoch
-	}
-	return 0
-}
+func (l *Lock) Epoch() uint64 { return l.core().Epoch() }
 
-// Collector returns the metrics of this candidate for a Prometheus registry. They are those of package election.
-func (l *Lock) Collector() prometheus.Collector { return l.metrics }
-
-// Check is a liveness check (controller-runtime's healthz.Checker). It fails after Config.StopTimeout, and passes otherwise.
-func (l *Lock) Check(*http.Request) error { return l.candidate.Check() }
+// Lost returns a channel that is closed when the lease of the current term is lost, at the end of its validity at the latest. A
+// release does not close it. Every term has its own channel. Without a term the channel is never closed.
+func (l *Lock) Lost() <-chan struct{} { return l.core().Lost() }
 
 // Proclaim replaces the value that this candidate advertises while it leads. Term and epoch stay the same. The next term begins
 // with Config.Advertise again.
@@ -75,71 +65,17 @@ func (l *Lock) Check(*http.Request) error { return l.candidate.Check() }
 // redlock.ErrLockLost when the lease is lost; and redlock.ErrInconclusive when too few nodes answered: then it can be called
 // again. Of concurrent calls the last one wins.
 func (l *Lock) Proclaim(ctx context.Context, value string) error {
-	if err := candidate.CheckAdvertised("value to proclaim", value); err != nil {
-		return fmt.Errorf("resourcelock: %w", err)
-	}
-	t := l.currentTerm()
-	if !t.held() {
-		return l.wrap("proclaiming for", redlock.ErrNotHeld)
-	}
-	if err := t.Proclaim(ctx, value); err != nil {
-		return l.wrap("proclaiming for", err)
-	}
-	return nil
+	return l.core().Proclaim(ctx, value)
 }
 
-// Lost returns a channel that is closed when the lease of the current term is lost, at the end of its validity at the latest. A
-// release does not close it. Every term has its own channel. Without a term the channel is never closed.
-func (l *Lock) Lost() <-chan struct{} {
-	if t := l.currentTerm(); t != nil {
-		return t.Lease.Lost()
-	}
-	return make(chan struct{})
-}
+// Collector returns the metrics of this candidate for a Prometheus registry. They are those of package election.
+func (l *Lock) Collector() prometheus.Collector { return l.core().Collector() }
 
-// The events that client-go records.
-const (
-	becameLeader   = "became leader"
-	stoppedLeading = "stopped leading"
-)
+// Probe returns an error if this candidate cannot lead as it is configured, for a readiness check. It changes nothing that others see.
+//
+// Redis must be able to grant the lease. With OrLease, Redis may be away or out of order, but must not refuse the password or the
+// rights. With OrLease and AndLease, the API server must answer, and must allow an update of the Lease.
+func (l *Lock) Probe(ctx context.Context) error { return l.core().Probe(ctx) }
 
-// RecordEvent records an event of client-go on the Lease object that client-go would use, if there is an EventRecorder. The event
-// "stopped leading" ends the term: then the lock may acquire the lease again.
-func (l *Lock) RecordEvent(s string) {
-	switch s {
-	case becameLeader:
-		l.noteLeading()
-	case stoppedLeading:
-		t := l.currentTerm()
-		l.endTerm(t, candidate.ErrLost)
-		l.stopped.Store(t)
-		if l.managed.Load() && !l.hasGivenUp(t) {
-			l.releaseStopped()
-		}
-		if t != nil && t.abandon != nil {
-			t.abandon()
-		}
-	}
-	l.recordEvent(corev1.EventTypeNormal, "LeaderElection", l.cfg.Identity+" "+s)
-}
-
-func (l *Lock) recordEvent(kind, reason, message string) {
-	if l.cfg.EventRecorder == nil {
-		return
-	}
-	lease := &coordinationv1.Lease{
-		TypeMeta:   metav1.TypeMeta{Kind: "Lease", APIVersion: coordinationv1.SchemeGroupVersion.String()},
-		ObjectMeta: metav1.ObjectMeta{Namespace: l.cfg.Namespace, Name: l.cfg.Name},
-	}
-	if l.eventSubject != nil {
-		if object := l.eventSubject(); object != nil {
-			lease.ObjectMeta = *object.ObjectMeta.DeepCopy()
-		}
-	}
-	l.cfg.EventRecorder.Eventf(lease, kind, reason, "%s", message)
-}
-
-// wrap adds the election and the candidate to an error.
-func (l *Lock) wrap(doing string, err error) error {
-	return fmt.Errorf("resourcelock: %s %s as %s: %w", doing, l.Describe(), l.cfg.Identity, err)
-}
+// Check is a liveness check (controller-runtime's healthz.Checker). It fails after Config.StopTimeout, and passes otherwise.
+func (l *Lock) Check(*http.Request) error { return l.core().Check() }

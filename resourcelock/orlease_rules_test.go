@@ -23,6 +23,7 @@ import (
 
 func (p *pod) wantLost(t *testing.T) {
 	t.Helper()
+	synctest.Wait() // A renewal may be due at this very moment.
 	if cause := context.Cause(p.work); !errors.Is(cause, election.ErrLost) {
 		t.Errorf("the work of %s ends with %v", p.name, cause)
 	}

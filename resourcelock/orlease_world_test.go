@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/alicebob/miniredis/v2/server"
@@ -72,6 +73,7 @@ func (c cluster) start(name string, opts ...option) *pod {
 	p.work = work
 	p.runIn(c.t, work)
 	time.Sleep(time.Second)
+	synctest.Wait() // The first renewal ends at this very moment.
 	return p
 }
 

@@ -42,7 +42,7 @@ var apiServerMutants = []mutant{
 	{"a write is repeated after its term", requestsWait, "internal/kubeapi/transport.go", []string{
 		" || !mayRepeat()",
 		""}},
-	{"a dry run deposes the leader", leaderStays, "resourcelock/orlease.go", []string{
+	{"a dry run deposes the leader", leaderStays, "internal/kubelock/orlease.go", []string{
 		"if s.object == nil { //",
 		"if true { //",
 		"DryRun(ctx, nil,",

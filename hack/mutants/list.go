@@ -157,7 +157,7 @@ var mutants = append([]mutant{
 	{"a lost lease is released under running work", "redlock.TestLostLeaseIsReleasedByUnlockOrAtTheEndOfItsTTL", "redlock/term.go", []string{
 		"		if !delayed {\n",
 		"		if true {\n"}},
-	{"an elector that has given up releases the lease", "resourcelock.TestElectorThatGivesUpLeavesTheLeaseToExpire", "resourcelock/update.go", []string{
+	{"an elector that has given up releases the lease", "resourcelock.TestElectorThatGivesUpLeavesTheLeaseToExpire", "internal/kubelock/update.go", []string{
 		" || l.hasGivenUp(t)",
 		""}},
 	{"a former holder ends a later delay", "redlock.TestLateUnlockDoesNotEndTheDelayOfTheNextHolder", "redlock/delay.go", []string{

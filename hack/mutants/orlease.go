@@ -12,7 +12,7 @@ var orLeaseMutants = []mutant{
 	{"a new term needs Redis", "test/sim/orlease.TestBadDaysCostWhatTheyCostALease", "internal/pair/follower.go", []string{
 		"case f.IsExpired() && !f.Lease.NeedsRedis:",
 		"case f.IsExpired() && !f.Lease.NeedsRedis && f.Redis != Unknown:"}},
-	{"the epoch on the Lease is no floor", "resourcelock.TestOrLeaseIsSupersededAlsoWithoutRedis", "resourcelock/orlease.go", []string{
+	{"the epoch on the Lease is no floor", "resourcelock.TestOrLeaseIsSupersededAlsoWithoutRedis", "internal/kubelock/orlease.go", []string{
 		"	attempt.Floor = s.epoch\n",
 		""}},
 	{"a failed read begins the wait again", "test/sim/orlease.TestBadDaysCostWhatTheyCostALease", "internal/pair/follower.go", []string{
@@ -31,7 +31,7 @@ var orLeaseMutants = []mutant{
 		"return false && "}},
 
 	// 3. The mark is given up first, and only while the API server answers.
-	{"a leader counts on its mark until the removal is confirmed", "resourcelock.TestOrLeaseGivesUpItsMarkBeforeItRemovesIt", "resourcelock/orlease_renew.go", []string{
+	{"a leader counts on its mark until the removal is confirmed", "resourcelock.TestOrLeaseGivesUpItsMarkBeforeItRemovesIt", "internal/kubelock/orlease_renew.go", []string{
 		"	t.setMark(t.nextMark(apiHasAnswered))\n	if t.marked != pair.NoCopy {",
 		"	next := t.nextMark(apiHasAnswered)\n	if next != pair.NoCopy {\n		t.setMark(next)",
 		"	case kubelease.EndsTerm(err):",
@@ -56,16 +56,16 @@ var orLeaseMutants = []mutant{
 	{"other nodes of Redlock give a proof", majorityOfLeader, "internal/wire/place.go", []string{
 		"if len(p.Servers) == 0 {",
 		"if len(p.Servers) == 0 || p.ReplID == Majority {"}},
-	{"one node of Redlock gives a proof", majorityOfLeader, "resourcelock/orlease.go", []string{
+	{"one node of Redlock gives a proof", majorityOfLeader, "internal/kubelock/orlease.go", []string{
 		"case quorum < s.mark.Quorum:",
 		"case false:"}},
-	{"a copy is known by the name on the Lease", "resourcelock.TestOrLeaseKnowsTheCopyAfterTheHolderIsRenamed", "resourcelock/orlease.go", []string{
+	{"a copy is known by the name on the Lease", "resourcelock.TestOrLeaseKnowsTheCopyAfterTheHolderIsRenamed", "internal/kubelock/orlease.go", []string{
 		"&& s.mark.Names(h)",
 		"&& false"}},
 	{"another database gives a proof", "resourcelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "internal/wire/place.go", []string{
 		"r.Counter < p.Epoch",
 		"false"}},
-	{"another name gives a proof", "resourcelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "resourcelock/orlease.go", []string{
+	{"another name gives a proof", "resourcelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "internal/kubelock/orlease.go", []string{
 		"s.mark.Election != s.candidate.Election",
 		"false"}},
 	{"a damaged counter spoils the epochs", "test/sim/orlease.TestHarmToRedisDelaysNoLeader", "redlock/hook.go", []string{
@@ -82,7 +82,7 @@ var orLeaseMutants = []mutant{
 		"l.NeedsRedis = false"}},
 
 	// 5. Only the Lease ends a term.
-	{"a leader that has lost Redis stops", "test/sim/orlease.TestLeaderStays", "resourcelock/orlease_term.go", []string{
+	{"a leader that has lost Redis stops", "test/sim/orlease.TestLeaderStays", "internal/kubelock/orlease_term.go", []string{
 		"if v.Left() <= 0 {",
 		"if v.Left() <= 0 || t.copy != nil && !t.copy.Held() {"}},
 	{"a leader takes back a Lease that a later holder has released", "resourcelock.TestOrLeaseEndsAfterALaterHolderHasReleasedTheLease", "internal/kubelease/holding.go", []string{

@@ -54,7 +54,7 @@ mkdir "$work/user"
 	echo "redlock alone needs: $("$GO" list -deps -f '{{with .Module}}{{.Path}}{{end}}' . | sort -u | grep -v '^example.com' | paste -sd ' ')"
 	{
 		printf 'package main\n\nimport (\n'
-		for package in connect cronjob election electiontest fenced redlockctrl integrations/cron integrations/gocron redlock redlock/redlockprom resourcelock shards; do
+		for package in connect cronjob election electiontest fenced redlockctrl redlockelect integrations/cron integrations/gocron redlock redlock/redlockprom resourcelock shards; do
 			printf '\t_ "%s/%s"\n' "$module" "$package"
 		done
 		printf ')\n\nfunc main() {}\n'

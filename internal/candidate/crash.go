@@ -76,7 +76,7 @@ func (c *Candidate) HeadStart() time.Duration {
 	if !c.isHoldingBack() {
 		return 0
 	}
-	return c.cfg.RetryPeriod / 10
+	return min(c.cfg.RetryPeriod, DefaultRetryPeriod) / 10
 }
 
 // read reads the lease, after it has ended a term of an earlier instance.

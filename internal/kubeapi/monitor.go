@@ -199,6 +199,9 @@ var (
 	ErrUnauthorized = errors.New("the API server no longer accepts the credentials (401), so this process must restart to read them again")
 )
 
+// RecordWatch records that this process has a cache, which a restore of etcd would spoil.
+func (m *Monitor) RecordWatch() { m.update(func() { m.hasWatched = true }) }
+
 // RecordRestore records that the Lease has gone backwards. A watch from before then waits for versions that do not exist.
 func (m *Monitor) RecordRestore() {
 	m.update(func() { m.history.hasStaleCache = m.hasWatched })

@@ -34,7 +34,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	switch senderOf(r) {
 	case informer:
-		t.monitor.update(func() { t.monitor.hasWatched = true })
+		t.monitor.RecordWatch()
 		return t.send(r.Context(), r, func() bool { return true })
 	case leader:
 		waiting, cancel := context.WithTimeout(r.Context(), t.monitor.cfg.Durations().LeaseDuration)

@@ -23,16 +23,7 @@ type Config struct {
 	Namespace, Name string
 	Identity        string
 	Labels          map[string]string
-
-	// Durations and Log are those of kubeapi.Config. A Client that is Monitored needs neither.
-	Durations func() kubeapi.Durations
-	Log       func(message string, keysAndValues ...any)
-}
-
-// Monitored is a client whose API server already has a Monitor in this process.
-type Monitored struct {
-	coordinationv1client.LeasesGetter
-	Monitor *kubeapi.Monitor
+	Monitor         *kubeapi.Monitor
 }
 
 // Probe returns a read of a Lease, for kubeapi.Config.Probe.
@@ -54,14 +45,7 @@ type Client struct {
 
 // New returns a Client. It does no I/O.
 func New(cfg Config) *Client {
-	c := &Client{cfg: cfg, api: cfg.Client.Leases(cfg.Namespace)}
-	if monitored, ok := cfg.Client.(Monitored); ok {
-		c.Monitor = monitored.Monitor
-	} else {
-		probe := Probe(cfg.Client, cfg.Namespace, cfg.Name)
-		c.Monitor = kubeapi.NewMonitor(kubeapi.Config{Durations: cfg.Durations, Probe: probe, HasLease: true, Log: cfg.Log})
-	}
-	return c
+	return &Client{Monitor: cfg.Monitor, cfg: cfg, api: cfg.Client.Leases(cfg.Namespace)}
 }
 
 // Latest returns the Lease of the last answer, or nil. The caller must not change it.

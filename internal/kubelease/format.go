@@ -80,6 +80,12 @@ func (c *Client) Names(object *coordinationv1.Lease, began time.Time) bool {
 	return Holder(object) == c.cfg.Identity && object.Spec.AcquireTime.Equal(microTime(began))
 }
 
+// HasTerm reports whether the last write of the Lease was by a leader with OrLease, this identity and this epoch.
+func (c *Client) HasTerm(object *coordinationv1.Lease, epoch uint64) bool {
+	note := readNote(object)
+	return epoch != 0 && note.Epoch == epoch && note.isCurrent(object) && Holder(object) == c.cfg.Identity
+}
+
 // Describe returns what a follower decides by. ownDuration is the follower's LeaseDuration.
 func Describe(object *coordinationv1.Lease, ownDuration time.Duration, hasEpochs bool) pair.Lease {
 	spec, stated := object.Spec, ptr.Deref(object.Spec.LeaseDurationSeconds, 0)

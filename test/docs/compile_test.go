@@ -30,6 +30,8 @@ var imports = map[string]string{
 	"connect":        "github.com/ndyakov/go-redlock/connect",
 	"electiontest":   "github.com/ndyakov/go-redlock/electiontest",
 	"redlockctrl":    "github.com/ndyakov/go-redlock/redlockctrl",
+	"redlockelect":   "github.com/ndyakov/go-redlock/redlockelect",
+	"pflag":          "github.com/spf13/pflag",
 	"flag":           "flag",
 	"testing":        "testing",
 	"synctest":       "testing/synctest",

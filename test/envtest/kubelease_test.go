@@ -33,9 +33,10 @@ func TestLeaderRestoresItsLeaseUnlessAnotherHasHeldIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			_, namespace := newNamespace(t)
 			ctx, leases := t.Context(), kube.CoordinationV1().Leases(namespace)
+			durations := func() kubeapi.Durations { return kubeapi.Durations{LeaseDuration: full.Lease, RetryPeriod: full.Retry} }
 			client := kubelease.New(kubelease.Config{
 				Client: kube.CoordinationV1(), Namespace: namespace, Name: "lost", Identity: "a",
-				Durations: func() kubeapi.Durations { return kubeapi.Durations{LeaseDuration: full.Lease, RetryPeriod: full.Retry} },
+				Monitor: kubeapi.NewMonitor(kubeapi.Config{Durations: durations}),
 			})
 			claim := kubelease.Claim{Began: time.Now(), Epoch: 7, LeaseDuration: time.Minute}
 			holding, _, err := client.Take(ctx, nil, claim)

@@ -2,6 +2,9 @@ package block
 
 import (
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/leaderelection"
+	ctrl "sigs.k8s.io/controller-runtime"
 
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -10,4 +13,8 @@ import (
 var (
 	lock      *resourcelock.Lock
 	clientset kubernetes.Interface
+
+	cluster       *rest.Config
+	options       ctrl.Options
+	electorConfig leaderelection.LeaderElectionConfig
 )

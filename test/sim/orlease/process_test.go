@@ -13,6 +13,7 @@ import (
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/kubelock"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -93,13 +94,10 @@ func (p *process) runOurs(ctx context.Context) error {
 	if p.w.plan.bare {
 		p.elect(ctx, lock)
 	} else {
-		p.elect(ctx, asManagerLock(lock))
+		p.elect(ctx, (*kubelock.Lock)(lock).Campaign(nil))
 	}
 	return nil
 }
-
-// asManagerLock returns what redlockctrl gives to the elector of a manager. manager_test.go sets it.
-var asManagerLock = func(lock rl.Interface) rl.Interface { return lock }
 
 // enterContainer gives a process a proof of death. crash_test.go sets it.
 var enterContainer = func(*process, *resourcelock.Config) (leave func()) { return func() {} }

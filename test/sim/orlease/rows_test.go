@@ -171,6 +171,7 @@ func TestLeaderThatCannotWorkIsReplaced(t *testing.T) {
 
 func TestSIGTERMHandsOverWithinATenthOfASecond(t *testing.T) {
 	checkHandover(t, day(endLeader(sigterm, 0)), second/10)
+	checkHandover(t, day(endLeader(sigterm, 0)).with(hasNewFollower), second/10)
 	checkHandover(t, day(endLeader(sigterm, 0)).with(isBare), second/10)
 }
 

@@ -1,4 +1,4 @@
-package resourcelock
+package kubelock
 
 import (
 	"context"
@@ -49,7 +49,7 @@ func (s *andLeaseStore) areBothFree(ctx context.Context) (bool, time.Duration, e
 	s.mayTake = s.follower.IsExpired() && !holder.Held() && err == nil
 	switch {
 	case !s.follower.IsExpired():
-		return false, s.retryPeriod, nil
+		return false, s.cfg.PollPeriod, nil
 	case holder.Held():
 		s.leader = holder
 		s.candidate.Observe(holder)
@@ -119,7 +119,7 @@ func (s *andLeaseStore) acquireRedis(ctx context.Context, attempt candidate.Atte
 		s.info("Holding the Kubernetes Lease, and waiting until the last leader in Redis must have stopped")
 	}
 	for ; redlock.DelayOf(err) > 0; won, err = s.candidate.Acquire(ctx, attempt) {
-		if stop := errors.Join(w.Wait(ctx, min(redlock.DelayOf(err), s.retryPeriod)), both.renewLease(ctx)); stop != nil {
+		if stop := errors.Join(w.Wait(ctx, min(redlock.DelayOf(err), s.cfg.RetryPeriod)), both.renewLease(ctx)); stop != nil {
 			return nil, errors.Join(stop, err)
 		}
 	}
@@ -142,7 +142,7 @@ func (t *andLeaseTerm) Extend(ctx context.Context, ttl time.Duration) error {
 	redisErr := t.Lease.Extend(ctx, ttl)
 	renewal.Wait()
 	if kubelease.EndsTerm(leaseErr) {
-		return fmt.Errorf("%w: %w", ErrSteppedDown, leaseErr)
+		return fmt.Errorf("%w: %w", candidate.ErrSteppedDown, leaseErr)
 	}
 	return errors.Join(leaseErr, redisErr)
 }

@@ -1,4 +1,4 @@
-package resourcelock
+package kubelock
 
 import (
 	"context"
@@ -42,10 +42,6 @@ func newStore(l *Lock) (store, error) {
 	}
 }
 
-// Probe returns an error if this candidate cannot lead as it is configured, for a readiness check. It changes nothing that others see.
-//
-// Redis must be able to grant the lease. With OrLease, Redis may be away or out of order, but must not refuse the password or the
-// rights. With OrLease and AndLease, the API server must answer, and must allow an update of the Lease.
 func (l *Lock) Probe(ctx context.Context) error {
 	if err := l.store.probe(ctx); err != nil {
 		return fmt.Errorf("resourcelock: probing %s: %w", l.Describe(), err)

@@ -1,4 +1,4 @@
-package resourcelock
+package kubelock
 
 import (
 	"context"
@@ -11,12 +11,12 @@ import (
 	"github.com/ndyakov/go-redlock/internal/kubelease"
 )
 
-func (m managerLock) HasProofOfDeath() bool { return m.candidate.Instance().ID != "" }
+func (l *Lock) hasProofOfDeath() bool { return l.candidate.Instance().ID != "" }
 
-// EndCrashedTerm uses a proof of death before the elector runs. After a failure the elector's first read tries again.
-func (m managerLock) EndCrashedTerm(ctx context.Context) {
-	if m.HasProofOfDeath() {
-		m.store.endCrashedTerm(ctx)
+// EndCrashedTerm uses a proof of death while a manager still fills its caches. After a failure the elector's first read tries again.
+func (l *Lock) EndCrashedTerm(ctx context.Context) {
+	if l.hasProofOfDeath() {
+		l.store.endCrashedTerm(ctx)
 	}
 }
 

@@ -1,4 +1,4 @@
-package resourcelock
+package kubelock
 
 import (
 	"cmp"
@@ -80,7 +80,7 @@ func (s *orLeaseStore) follow(ctx context.Context) (mayTake bool, again time.Dur
 	if s.follower.Redis == pair.HasLeader {
 		return false, s.sighting.TTL, nil // before the leader of another cluster takes the free lease
 	}
-	return false, s.retryPeriod, nil
+	return false, s.cfg.PollPeriod, nil
 }
 
 // explainWait returns an error if an expired Lease may not be taken, and waiting may not help.
@@ -100,12 +100,12 @@ func (s *orLeaseStore) explainWait() error {
 func (s *orLeaseStore) redisTimeout() time.Duration {
 	lease := s.follower.Lease
 	switch {
-	case lease.NeedsRedis && s.follower.IsExpired() || lease.Server != "" && s.follower.Unchanged > 2*s.retryPeriod:
+	case lease.NeedsRedis && s.follower.IsExpired() || lease.Server != "" && s.follower.Unchanged > 2*s.cfg.RetryPeriod:
 		return callTimeout(s.longestWait())
-	case !lease.IsHeld && time.Since(s.crashEndedAt) < s.retryPeriod: // nobody leads, and the next leader needs no Redis
+	case !lease.IsHeld && time.Since(s.crashEndedAt) < s.cfg.RetryPeriod: // nobody leads, and the next leader needs no Redis
 		return s.candidate.HeadStart()
 	default:
-		return s.retryPeriod / 2
+		return s.cfg.RetryPeriod / 2
 	}
 }
 
@@ -145,7 +145,7 @@ func (s *orLeaseStore) sight(ctx context.Context) {
 	if shown != pair.HasLeader { // the ranks of another cluster are not ours to compare
 		sighting.Holder = candidate.Holder{}
 	}
-	if s.follower.Unchanged < 2*s.retryPeriod { // Only a pair.Trial may depose a leader that does not renew the Lease.
+	if s.follower.Unchanged < 2*s.cfg.RetryPeriod { // Only a pair.Trial may depose a leader that does not renew the Lease.
 		s.candidate.Challenge(ctx, sighting, s.longestWait())
 	}
 }
@@ -238,9 +238,9 @@ func (s *orLeaseStore) yieldTimeLeft() time.Duration {
 	yield := s.candidate.YieldTime(s.sighting)
 	switch {
 	case s.object == nil && s.sighting.Held(): // the Lease may have been deleted under that leader, which then creates it again
-		yield = max(yield, s.retryPeriod*3/2)
+		yield = max(yield, s.cfg.RetryPeriod*3/2)
 	case s.follower.Redis == pair.HasLeader: // its release there is on the way, and may name a successor
-		yield = max(yield, s.retryPeriod/10)
+		yield = max(yield, s.cfg.RetryPeriod/10)
 	}
 	return yield - time.Since(s.freeSince)
 }
@@ -277,7 +277,7 @@ func (s *orLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) (
 	t := newOrLeaseTerm(s, won, holding, claim, sent)
 	won.Lease = t
 	if s.redisErr == nil { // so that the work finds its term in Redis
-		t.renewRedis(s.retryPeriod / 2)
+		t.renewRedis(s.cfg.RetryPeriod / 2)
 	}
 	if !t.Held() {
 		won.ReleaseLost(ctx)

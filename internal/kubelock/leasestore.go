@@ -1,4 +1,4 @@
-package resourcelock
+package kubelock
 
 import (
 	"cmp"
@@ -9,7 +9,6 @@ import (
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	coordinationv1client "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
@@ -19,19 +18,6 @@ import (
 	"github.com/ndyakov/go-redlock/internal/pair"
 	"github.com/ndyakov/go-redlock/redlock"
 )
-
-// Lease names the Kubernetes Lease that a candidate holds beside its lease in Redis. It is in Config.Namespace, and the client needs
-// the rights get, create and update on it.
-type Lease struct {
-	// Client is that of a cluster, such as clientset.CoordinationV1().
-	Client coordinationv1client.LeasesGetter
-
-	// Name is the name of the Lease. Defaults to Config.Name.
-	Name string
-
-	// Labels are added to the Lease. Optional.
-	Labels map[string]string
-}
 
 // leaseStore is what orLeaseStore and andLeaseStore share: a follower of a Kubernetes Lease.
 type leaseStore struct {
@@ -61,9 +47,13 @@ func newLeaseStore(l *Lock, field string, lease *Lease) (*leaseStore, error) {
 	case l.cfg.Namespace == "":
 		return nil, fmt.Errorf(`Namespace is "": %s needs that of the Lease`, field)
 	}
+	name, monitor := cmp.Or(lease.Name, l.cfg.Name), l.cfg.Monitor
+	if monitor == nil {
+		probe := kubelease.Probe(lease.Client, l.cfg.Namespace, name)
+		monitor = kubeapi.NewMonitor(kubeapi.Config{Durations: l.durations, Probe: probe, HasLease: true, Log: l.info})
+	}
 	client := kubelease.New(kubelease.Config{
-		Client: lease.Client, Namespace: l.cfg.Namespace, Name: cmp.Or(lease.Name, l.cfg.Name), Identity: l.cfg.Identity, Labels: lease.Labels,
-		Durations: l.durations, Log: l.info,
+		Client: lease.Client, Namespace: l.cfg.Namespace, Name: name, Identity: l.cfg.Identity, Labels: lease.Labels, Monitor: monitor,
 	})
 	l.eventSubject = client.Latest
 	s := &leaseStore{Lock: l, client: client, turn: make(chan struct{}, 1), notedAt: time.Now()}
@@ -72,7 +62,7 @@ func newLeaseStore(l *Lock, field string, lease *Lease) (*leaseStore, error) {
 }
 
 func (l *Lock) durations() kubeapi.Durations {
-	return kubeapi.Durations{LeaseDuration: l.longestWait(), RetryPeriod: l.retryPeriod}
+	return kubeapi.Durations{LeaseDuration: l.longestWait(), RetryPeriod: l.cfg.RetryPeriod}
 }
 
 func (s *leaseStore) awaitTurn(ctx context.Context) (leave func(), _ error) {
@@ -115,7 +105,7 @@ func (s *leaseStore) read(ctx context.Context) (*observation, error) {
 			return nil, err
 		}
 	}
-	mayTake, again := false, s.retryPeriod
+	mayTake, again := false, s.cfg.PollPeriod
 	if s.canBeginTerm() == nil {
 		if mayTake, again, err = s.readRedis(ctx); err != nil {
 			return nil, err
@@ -126,7 +116,7 @@ func (s *leaseStore) read(ctx context.Context) (*observation, error) {
 	}
 	o := s.observation(s.leader, nil)
 	s.passTime()
-	o.readAgainIn = s.follower.NextDeadline(min(again, s.retryPeriod-time.Since(begin)))
+	o.readAgainIn = s.follower.NextDeadline(min(again, s.cfg.PollPeriod-time.Since(begin)))
 	return o, nil
 }
 
@@ -184,6 +174,8 @@ func (s *leaseStore) noteLease(object *coordinationv1.Lease) {
 	switch {
 	case s.client.Names(object, s.began): // the answer to its own write was lost
 		lease.IsHeld = false
+	case s.client.HasTerm(object, s.cfg.LastTerm.epoch): // As with client-go, a program in a loop does not wait for itself.
+		lease.IsHeld = false
 	case lease.IsHeld:
 		s.began = time.Time{}
 		s.leader = candidate.Holder{Metadata: metadataOf(object)}
@@ -196,7 +188,7 @@ func (s *leaseStore) noteLease(object *coordinationv1.Lease) {
 }
 
 func (s *leaseStore) awaitChange(ctx context.Context, w *redlock.Watch, o *observation) error {
-	w.Poll = s.retryPeriod
+	w.Poll = s.cfg.PollPeriod
 	return w.Wait(ctx, o.readAgainIn)
 }
 
@@ -243,12 +235,12 @@ func writeLast(ctx context.Context, timeout time.Duration, write func(context.Co
 // very slow.
 func (s *leaseStore) releaseBoth(ctx context.Context, holding *kubelease.Holding, claim kubelease.Claim, isAPIFailing bool,
 	releaseRedis func(isLeaseReleased bool) error) (leaseErr, redisErr error) {
-	timeout, headStart := 2*callTimeout(claim.LeaseDuration), s.retryPeriod
+	timeout, headStart := 2*callTimeout(claim.LeaseDuration), s.cfg.RetryPeriod
 	if isAPIFailing {
-		headStart = s.retryPeriod / 10
+		headStart = s.cfg.RetryPeriod / 10
 	}
 	if isAPIFailing && !s.client.Monitor.IsAnswering() { // A server that answers may store a late renewal, which the release must undo.
-		timeout = s.retryPeriod
+		timeout = s.cfg.RetryPeriod
 	}
 	done := make(chan struct{})
 	go func() {

@@ -1,4 +1,4 @@
-package resourcelock
+package kubelock
 
 import (
 	"context"
@@ -182,7 +182,7 @@ func (t *orLeaseTerm) Release(ctx context.Context, reason redlock.EndReason, end
 	}
 	leaseErr, redisErr := t.store.releaseBoth(ctx, t.holding, claim, isAPIFailing, func(isLeaseReleased bool) error {
 		if isLeaseReleased { // a slow Redis must not delay the end of the process
-			return t.releaseCopy(ctx, t.store.retryPeriod/2, reason, ending)
+			return t.releaseCopy(ctx, t.store.cfg.RetryPeriod/2, reason, ending)
 		}
 		return t.releaseCopy(ctx, claim.LeaseDuration, reason, ending)
 	})

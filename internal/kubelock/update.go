@@ -1,4 +1,4 @@
-package resourcelock
+package kubelock
 
 import (
 	"context"
@@ -12,7 +12,6 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Create makes one attempt to acquire the lease. It returns AlreadyExists when somebody holds the lease.
 func (l *Lock) Create(ctx context.Context, ler rl.LeaderElectionRecord) error {
 	if err := ctx.Err(); err != nil {
 		return l.wrap("acquiring", err)
@@ -27,10 +26,6 @@ func (l *Lock) Create(ctx context.Context, ler rl.LeaderElectionRecord) error {
 	return err
 }
 
-// Update renews the lease if this candidate holds it, and makes one attempt to acquire it otherwise. With an empty
-// HolderIdentity it releases the lease. It never returns a Conflict: client-go retries a release without end after one.
-//
-// If Update returns an error for a renewal, it can be called again: the term is the same.
 func (l *Lock) Update(ctx context.Context, ler rl.LeaderElectionRecord) error {
 	if ler.HolderIdentity == "" {
 		return l.release(ctx)
@@ -92,7 +87,7 @@ func (l *Lock) renew(ctx context.Context, t *term) error {
 	err := t.Lease.Extend(ctx, t.LeaseDuration())
 	t.NoteRenewal(err)
 	l.stepDownIfAsked(t)
-	if errors.Is(err, ErrSteppedDown) {
+	if errors.Is(err, candidate.ErrSteppedDown) {
 		l.stepDown(t, err)
 	}
 	if err != nil {
@@ -115,7 +110,6 @@ func (l *Lock) release(ctx context.Context) error {
 	}
 	l.cancelContexts(t, redlock.ErrNotHeld) // before others can lead
 	err := t.unlock(ctx)
-	l.pauseAfterStepDown(t)
 	l.endTerm(t, redlock.ErrNotHeld)
 	if errors.Is(err, redlock.ErrLockLost) || errors.Is(err, redlock.ErrInconclusive) || errors.Is(err, redlock.ErrClosed) {
 		return l.wrap("releasing", err)

@@ -1,4 +1,4 @@
-package resourcelock
+package kubelock
 
 import (
 	"context"
@@ -31,11 +31,6 @@ var (
 	errPaused   = errors.New("this candidate has stepped down, and leaves the lease to others for a while")
 	errNotFit   = errors.New("Config.HealthCheck has not passed; it runs only with Lock.Context or mgr.Add(lock)")
 )
-
-// ErrSteppedDown says that the leader was asked to step down, or is unhealthy.
-//
-// Deprecated: Use election.ErrSteppedDown, which is the same value and stands beside the other causes, such as election.ErrLost.
-var ErrSteppedDown = candidate.ErrSteppedDown
 
 // currentTerm returns the term of this candidate, or nil.
 func (l *Lock) currentTerm() *term {
@@ -81,7 +76,7 @@ func (l *Lock) stepDownIfAsked(t *term) {
 	if !l.hasLedIn(t) {
 		return
 	}
-	if cause := t.StopCause(); errors.Is(cause, ErrSteppedDown) {
+	if cause := t.StopCause(); errors.Is(cause, candidate.ErrSteppedDown) {
 		l.stepDown(t, cause)
 	}
 }
@@ -109,25 +104,6 @@ func (l *Lock) onLost(t *term) {
 	}
 }
 
-// maxLogDelay is how long the elector waits for the logger.
-const maxLogDelay = 10 * time.Millisecond
-
-// info logs a message. A logger that blocks must not keep the elector from renewing the lease, or from stopping the work.
-func (l *Lock) info(message string, values ...any) {
-	if !l.candidate.Logger.Enabled() {
-		return
-	}
-	logged := make(chan struct{})
-	go func() {
-		defer close(logged)
-		l.candidate.Logger.Info(message, values...)
-	}()
-	select {
-	case <-logged:
-	case <-time.After(maxLogDelay):
-	}
-}
-
 // endTerm ends t, which may be nil, and its work. If the lease was not released, it expires.
 func (l *Lock) endTerm(t *term, cause error) {
 	l.mu.Lock()
@@ -135,7 +111,7 @@ func (l *Lock) endTerm(t *term, cause error) {
 	if t == nil || l.term != t {
 		return
 	}
-	l.term = nil
+	l.term, l.last = nil, t.summary()
 	t.LeaveToExpire()
 	if t.led {
 		t.unwatch()
@@ -152,8 +128,9 @@ func (l *Lock) releaseLost() {
 	}
 }
 
-// releaseStopped is releaseLost, and also hands over after a step-down for an elector without ReleaseOnCancel.
-func (l *Lock) releaseStopped() {
+// ReleaseStopped releases the last term if it was lost, or if its leader has stepped down without ReleaseOnCancel. The work must have
+// returned.
+func (l *Lock) ReleaseStopped() {
 	t := l.stopped.Load()
 	l.releaseLost()
 	if t.held() && t.led && t.SteppedDown() && t.unlock(context.Background()) == nil {
@@ -202,7 +179,7 @@ func (l *Lock) canBeginTerm() error {
 	l.mu.Lock()
 	t := l.term
 	abandoned := t != nil && !t.led && time.Since(t.renewedAt) > 2*t.LeaseDuration()
-	paused := time.Now().Before(l.pausedUntil)
+	paused := time.Now().Before(l.last.pausedUntil)
 	l.mu.Unlock()
 	if abandoned {
 		l.endTerm(t, candidate.ErrLost)
@@ -227,12 +204,27 @@ func (l *Lock) resumesTerm(ler rl.LeaderElectionRecord) bool {
 	return l.hasLed && !ler.AcquireTime.Equal(&ler.RenewTime)
 }
 
-// pauseAfterStepDown keeps this candidate from acquiring the lease again for a third of the TTL, if it has stepped down in t. With
-// client-go's defaults every other candidate tries to acquire the lease in that time.
-func (l *Lock) pauseAfterStepDown(t *term) {
+// LastTerm is what a candidate remembers of a term that has ended.
+type LastTerm struct {
+	// epoch lets a later Lock recognise the term on a Kubernetes Lease that was not released.
+	epoch uint64
+
+	// pausedUntil is when the candidate may acquire the lease again after a step-down.
+	pausedUntil time.Time
+}
+
+// summary returns what to remember of t, which ends now. After a step-down the candidate leaves the lease to others for a third of the
+// TTL. With client-go's defaults every other candidate tries to acquire it in that time.
+func (t *term) summary() LastTerm {
 	if t.SteppedDown() {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.pausedUntil = time.Now().Add(t.LeaseDuration() / 3)
+		return LastTerm{pausedUntil: time.Now().Add(t.LeaseDuration() / 3)}
 	}
+	return LastTerm{epoch: t.Epoch}
+}
+
+// LastTerm returns the Config.LastTerm of the next Lock.
+func (l *Lock) LastTerm() LastTerm {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.last
 }

@@ -7,7 +7,7 @@ import (
 
 	"k8s.io/client-go/tools/leaderelection"
 
-	"github.com/ndyakov/go-redlock/internal/electorhook"
+	"github.com/ndyakov/go-redlock/internal/kubelock"
 	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -21,7 +21,7 @@ func startAsManager(t *testing.T, s servers, api *leaseserver.Server, name strin
 			cfg.OrLease = &resourcelock.Lease{Client: &leaseserver.Client{Server: api, Fate: slow}}
 		}
 	})
-	forwarder.Interface = electorhook.ForManager(c.lock)
+	forwarder.Interface = (*kubelock.Lock)(c.lock).Campaign(nil)
 	return c.run(t)
 }
 

@@ -1,4 +1,4 @@
-package resourcelock
+package kubelock
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package resourcelock
+package kubelock
 
 import (
 	"context"
@@ -69,7 +69,7 @@ func (t *orLeaseTerm) Extend(ctx context.Context, _ time.Duration) error {
 		case <-retry.C:
 			t.leaseIsDue.send()
 			t.redisIsDue.send()
-			retry.Reset(t.store.retryPeriod / 2) // The term is at risk, so it must not miss a moment in which the server works.
+			retry.Reset(t.store.cfg.RetryPeriod / 2) // The term is at risk, so it must not miss a moment in which the server works.
 		case <-t.hasNews:
 			if t.Held() && (t.ValidUntil().After(validUntil) || t.leaseValidUntil().After(leaseUntil)) {
 				return nil

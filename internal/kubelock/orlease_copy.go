@@ -1,4 +1,4 @@
-package resourcelock
+package kubelock
 
 import (
 	"cmp"
@@ -37,7 +37,7 @@ func (t *orLeaseTerm) renewRedis(timeout time.Duration) {
 
 // extendCopy waits for one RetryPeriod. A later answer still extends the copy, but Redis is then too slow to be worth a mark.
 func (t *orLeaseTerm) extendCopy(c *candidate.Copy) error {
-	ctx, cancel := context.WithTimeout(t.renewing, t.store.retryPeriod)
+	ctx, cancel := context.WithTimeout(t.renewing, t.store.cfg.RetryPeriod)
 	defer cancel()
 	err := c.Extend(ctx, t.term.LeaseDuration())
 	select {
@@ -137,8 +137,8 @@ func (t *orLeaseTerm) checkForOtherTerm(ctx context.Context) error {
 	switch {
 	case other.Held() && other.HolderIdentity != candidate.UnknownHolder: // a proof has no name
 		t.otherSeenAt = time.Now()
-		return fmt.Errorf("%w, that of %q: if it runs in another cluster, give each cluster its own name", errRedisTaken, other.HolderIdentity)
-	case time.Since(t.otherSeenAt) < 2*t.store.retryPeriod:
+		return fmt.Errorf("%w, that of %q: if it runs in another cluster, give each cluster its own name or database", errRedisTaken, other.HolderIdentity)
+	case time.Since(t.otherSeenAt) < 2*t.store.cfg.RetryPeriod:
 		return errRedisTaken
 	default:
 		return err

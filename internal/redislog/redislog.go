@@ -1,4 +1,5 @@
-package redlockctrl
+// Package redislog sends the lines of go-redis to the logger of an election.
+package redislog
 
 import (
 	"context"
@@ -18,7 +19,7 @@ func init() {
 	redis.SetLogger(redisLogger{log.New(os.Stderr, "redis: ", log.LstdFlags|log.Lshortfile)})
 }
 
-// redisLog is that of the latest manager on Redis, or nil.
+// redisLog is nil until SendTo is called.
 var redisLog atomic.Pointer[redisTarget]
 
 type redisTarget struct {
@@ -28,7 +29,8 @@ type redisTarget struct {
 	reportsOutages bool
 }
 
-func logRedisTo(logger logr.Logger, reportsOutages bool) {
+// SendTo chooses the logger for all clients of this process.
+func SendTo(logger logr.Logger, reportsOutages bool) {
 	redisLog.Store(&redisTarget{logger, reportsOutages})
 }
 

@@ -1,4 +1,4 @@
-package resourcelock
+package kubelock
 
 import (
 	"cmp"
@@ -56,30 +56,11 @@ func (o *observation) sameWrite(other *observation) bool {
 // written at the same moment.
 const ttlPrecision = 10 * time.Millisecond
 
-// Get returns the record of the current holder, or a record without a holder when the lease is free. It returns NotFound only
-// if the lease was never held. Problems with Redis are reported as other errors.
-//
-// The raw bytes change with every renewal and with every change of holder, and only then. With OrLease or AndLease they change with
-// every call, and there is no NotFound.
 func (l *Lock) Get(ctx context.Context) (*rl.LeaderElectionRecord, []byte, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, nil, l.wrap("reading", err)
-	}
-	var o *observation
-	var err error
-	if known := l.longPollSince(ctx); known != nil {
-		o, err = l.waitForChange(ctx, known)
-	} else {
-		o, err = l.store.observe(ctx)
-	}
+	o, err := l.next(ctx, l.longPollSince(ctx))
 	if err != nil {
 		return nil, nil, err
 	}
-	return l.report(ctx, o)
-}
-
-// report remembers o, and returns it as Get does.
-func (l *Lock) report(ctx context.Context, o *observation) (*rl.LeaderElectionRecord, []byte, error) {
 	l.mu.Lock()
 	l.reported, l.reportedTo = o, ctx.Done()
 	l.mu.Unlock()

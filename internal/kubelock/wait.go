@@ -1,4 +1,4 @@
-package resourcelock
+package kubelock
 
 import (
 	"cmp"
@@ -14,16 +14,22 @@ import (
 func (l *Lock) longPollSince(ctx context.Context) *observation {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	mayBeElector := !l.hasManagerLock && ctx.Done() != nil
+	mayBeElector := !l.hasCampaign && ctx.Done() != nil
 	if l.cfg.FastHandover && mayBeElector && l.term == nil && l.reported.heldByOther() && l.reportedTo == ctx.Done() {
 		return l.reported
 	}
 	return nil
 }
 
-// waitForChange waits until the known term has ended, and returns what it observes then: another holder, or none. If ctx ends
-// first, it returns the known term.
-func (l *Lock) waitForChange(ctx context.Context, known *observation) (*observation, error) {
+// next waits until the known term has ended, and returns what it observes then: another holder, or none. If ctx ends first, it returns
+// the known term. If known is nil, it does not wait.
+func (l *Lock) next(ctx context.Context, known *observation) (*observation, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, l.wrap("reading", err)
+	}
+	if known == nil {
+		return l.store.observe(ctx)
+	}
 	w := l.cfg.Manager.Watch(l.candidate.Keys.Lease)
 	defer w.Close()
 	for {
