@@ -107,7 +107,7 @@ type Config struct {
 	ProofOfDeath bool
 
 	// Logger receives changes of leader and problems (level 0), and details (level 1), with the keys "lease" and
-	// "identity". Defaults to no logs.
+	// "identity". Defaults to no logs, except for the warnings that Lead and EpochFrom describe.
 	Logger logr.Logger
 
 	// Registerer registers the metrics of this election while Run runs. The package comment lists them. A registry accepts

@@ -6,7 +6,8 @@
 //	leases, err := connect.To("redis:6379")
 //	...
 //	defer leases.Close()
-//	err = election.Lead(ctx, election.Config{Manager: leases.Manager, Name: "settlement"}, func(ctx context.Context) error {
+//	cfg := election.Config{Manager: leases.Manager, Name: "settlement", QuorumFencing: true}
+//	err = election.Lead(ctx, cfg, func(ctx context.Context) error {
 //		epoch, _ := election.EpochFrom(ctx)
 //		return settle(ctx, epoch) // returns when ctx ends
 //	})

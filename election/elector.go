@@ -40,6 +40,7 @@ type Elector struct {
 	candidate *candidate.Candidate
 	lease     string // namespace/name
 	logger    logr.Logger
+	warner    *candidate.Warner // nil except in a Lead without Config.Logger
 	notifier  leaderNotifier
 	metrics   *leadermetrics.Metrics // nil without Config.Registerer
 

@@ -38,10 +38,11 @@ func Example() {
 	ctx, stop := context.WithCancel(context.Background())
 
 	e, err := election.New(election.Config{
-		Manager:   manager,
-		Namespace: "payments",
-		Name:      "settlement",
-		Identity:  "replica-1",
+		Manager:       manager,
+		Namespace:     "payments",
+		Name:          "settlement",
+		QuorumFencing: true,
+		Identity:      "replica-1",
 		Callbacks: leaderelection.LeaderCallbacks{
 			OnStartedLeading: func(ctx context.Context) {
 				epoch, _ := election.EpochFrom(ctx)
@@ -69,7 +70,7 @@ func ExampleLead() {
 	manager, end := newManager()
 	defer end()
 
-	cfg := election.Config{Manager: manager, Name: "migration"}
+	cfg := election.Config{Manager: manager, Name: "migration", QuorumFencing: true}
 	for range 2 {
 		err := election.Lead(context.Background(), cfg, func(ctx context.Context) error {
 			epoch, _ := election.EpochFrom(ctx)

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 // errDone is the cause with which Lead ends its candidature when fn has returned.
@@ -16,6 +19,10 @@ var errDone = errors.New("the work is done")
 // Lead returns the error of fn, joined with ErrLost if the lease was lost before fn had returned, and otherwise with
 // ErrSteppedDown if fn had to stop because this leader was asked to step down. If ctx ends before fn was run, it returns the
 // error of ctx, with the text of the last error of Redis if the election was interrupted.
+//
+// Without Config.Logger, Lead warns through package slog when Redis refuses it, when its attempts have failed for a LeaseDuration, and
+// when it observes an epoch that went back. A process logs each warning at most once a minute. A healthy election logs nothing. To
+// silence the warnings, give logr.FromSlogHandler(slog.DiscardHandler): logr.Discard() is the same as no logger.
 //
 // Errors in cfg are reported as by New. Callbacks.OnStartedLeading must not be set; the other callbacks are
 // optional.
@@ -50,6 +57,7 @@ func Lead(ctx context.Context, cfg Config, fn func(ctx context.Context) error) e
 	if err != nil {
 		return err
 	}
+	e.warner = candidate.NewWarner(cfg.Logger, slog.String("lease", e.lease), e.cfg.LeaseDuration)
 	switch err := e.Run(campaign); {
 	case led:
 		return result

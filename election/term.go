@@ -35,10 +35,11 @@ func WithEpoch(ctx context.Context, epoch uint64) context.Context {
 // EpochFrom returns the epoch of the term for which OnStartedLeading, or the function of Lead, was called with ctx. Send it
 // with every write. The storage should refuse an epoch that is lower than the highest one so far. It also works with
 // the contexts of a resourcelock.Lock, and so in Reconcile. It returns false for any other context without WithEpoch,
-// and with a Redlock Manager without Config.QuorumFencing.
+// and with a Redlock Manager without Config.QuorumFencing. It logs that case once, to Config.Logger or else to package slog.
 func EpochFrom(ctx context.Context) (epoch uint64, ok bool) {
-	epoch = candidate.From(ctx).Epoch
-	return epoch, epoch != 0
+	t := candidate.From(ctx)
+	t.WarnWithoutEpoch()
+	return t.Epoch, t.Epoch != 0
 }
 
 // lead runs a term from its beginning to its end. It returns when others may lead. Work that ignores its context may still

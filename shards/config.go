@@ -94,7 +94,8 @@ type Config struct {
 	StopTimeout time.Duration
 
 	// Logger gets losses, failures, and waits for members with another number of shards at level 0, every assigned shard at
-	// level 1, and events of the elections at level 2. Every line has the keys "group" and "identity". Default: no logs.
+	// level 1, and events of the elections at level 2. Every line has the keys "group" and "identity". Default: only the warnings
+	// that election.Lead describes, through package slog.
 	Logger logr.Logger
 
 	// Registerer, if set, gets the metrics of this member while Run runs. See the package comment for their names.

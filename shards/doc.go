@@ -1,10 +1,11 @@
 // Package shards distributes work over replicas: the work is divided into shards, and each shard has its own leader.
 //
 //	err := shards.Run(ctx, shards.Config{
-//		Manager:   manager, // *redlock.Manager
-//		Namespace: "payments",
-//		Name:      "settlement",
-//		Shards:    64,
+//		Manager:       manager, // *redlock.Manager
+//		Namespace:     "payments",
+//		Name:          "settlement",
+//		Shards:        64,
+//		QuorumFencing: true,
 //		Work: func(ctx context.Context, shard int) error {
 //			epoch, _ := election.EpochFrom(ctx)
 //			return settle(ctx, shard, epoch) // the accounts with shards.For(account, 64) == shard, until ctx ends

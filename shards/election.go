@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 // ErrReassigned is the cause of Work's context, together with election.ErrStopping, if the shard is handed over to another member.
@@ -90,7 +91,7 @@ func (c *shardElection) lead(ctx context.Context) {
 	defer c.working.Store(false)
 	notify(c.m.wake)
 
-	epoch, _ := election.EpochFrom(ctx)
+	epoch := candidate.From(ctx).Epoch // EpochFrom would warn a program that needs no epoch.
 	log := c.m.logger.WithValues("shard", c.shard, "epoch", epoch)
 	log.V(1).Info("Shard assigned")
 	c.onAssigned(ctx)

@@ -42,11 +42,12 @@ func ExampleRun() {
 	result := make(chan error)
 	go func() {
 		result <- shards.Run(ctx, shards.Config{
-			Manager:     manager,
-			Namespace:   "payments",
-			Name:        "settlement",
-			Shards:      3,
-			RetryPeriod: 100 * time.Millisecond, // so that the example is quick
+			Manager:       manager,
+			Namespace:     "payments",
+			Name:          "settlement",
+			QuorumFencing: true,
+			Shards:        3,
+			RetryPeriod:   100 * time.Millisecond, // so that the example is quick
 			Work: func(ctx context.Context, shard int) error {
 				epoch, _ := election.EpochFrom(ctx)
 				began <- fmt.Sprintf("leading shard %d under epoch %d", shard, epoch)

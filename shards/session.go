@@ -1,13 +1,16 @@
 package shards
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/health"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -30,6 +33,8 @@ type session struct {
 
 	highestEpoch uint64 // that a member has ever announced
 
+	warner *candidate.Warner // nil with Config.Logger
+
 	health *health.Monitor
 	unfit  error // why this member stays out, or nil
 	stuck  bool  // Work that does not stop was logged
@@ -45,6 +50,7 @@ func newSession(m *Member) *session {
 		membership: m.cfg.Manager.NewMembership(m.group),
 		unled:      make([]time.Time, m.cfg.Shards),
 		refusals:   newFailures(m.cfg.LeaseDuration),
+		warner:     candidate.NewWarner(m.cfg.Logger, slog.String("group", m.cfg.Namespace+"/"+m.cfg.Name), m.cfg.LeaseDuration),
 	}
 }
 
@@ -133,6 +139,7 @@ func (s *session) announce() error {
 	alert := s.hasRequest(e) || e.Leaving && !s.announced.Leaving || s.cause != nil && !s.isRunning()
 	members, err := s.membership.Announce(s.ctx, e.encode(), s.cfg.LeaseDuration, alert)
 	s.report(err)
+	s.warner.NoteAttempt(cmp.Or(err, s.electionErr()))
 	if err != nil {
 		return err
 	}
@@ -233,6 +240,16 @@ func (s *session) report(err error) {
 		s.logger.Error(err, "Announcement failed; this member keeps its shards as long as it can renew their leases")
 	}
 	s.failing = err != nil
+}
+
+// electionErr returns the error of an election that fails, or nil. Redis may accept the announcements and refuse the leases.
+func (s *session) electionErr() error {
+	for _, c := range s.candidates {
+		if err := c.elector.Err(); err != nil && c.isRunning() && !candidate.IsContended(err) {
+			return err
+		}
+	}
+	return nil
 }
 
 // jittered returns d less up to a quarter of it, at random, so that members that began together drift apart.

@@ -23,6 +23,9 @@ func (s *session) noteTerms(v view) {
 // group never falls otherwise, while all its shards are led.
 func (s *session) replaceLowTerms(v view) {
 	highest, isComplete := v.highestEpoch()
+	if isComplete {
+		s.warner.NoteEpoch(highest)
+	}
 	if !isComplete || highest >= s.highestEpoch {
 		s.highestEpoch = max(s.highestEpoch, highest)
 		return

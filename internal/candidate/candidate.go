@@ -74,6 +74,8 @@ type Candidate struct {
 	ability    *health.Monitor      // nil without CanWork
 	latest     atomic.Pointer[Term] // whose work has begun
 
+	warnsWithoutEpoch sync.Once
+
 	mu        sync.Mutex
 	observed  observations
 	challenge challenge

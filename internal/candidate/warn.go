@@ -1,0 +1,121 @@
+package candidate
+
+import (
+	"context"
+	"log/slog"
+	"math"
+	"sync"
+	"time"
+
+	"github.com/go-logr/logr"
+)
+
+// Warner tells package slog what needs a person, for a program that has given no logger. Such a program would otherwise look like a
+// follower. A nil *Warner does nothing. Only one goroutine may use a Warner.
+type Warner struct {
+	election      slog.Attr
+	leaseDuration time.Duration
+
+	failingSince time.Time // It is zero unless the last attempt has failed.
+	lastEpoch    uint64
+}
+
+// NewWarner returns a Warner, or nil if the program has given a logger.
+func NewWarner(given logr.Logger, election slog.Attr, leaseDuration time.Duration) *Warner {
+	if !given.IsZero() {
+		return nil
+	}
+	return &Warner{election: election, leaseDuration: leaseDuration}
+}
+
+// NoteAttempt takes the result of a request to Redis. It warns of a refusal at once, and of other errors after a LeaseDuration.
+func (w *Warner) NoteAttempt(err error) {
+	if w == nil {
+		return
+	}
+	if err == nil || IsContended(err) {
+		w.failingSince = time.Time{}
+		return
+	}
+	if w.failingSince.IsZero() {
+		w.failingSince = time.Now()
+	}
+	if message := warningFor(err, time.Since(w.failingSince), w.leaseDuration); message != "" {
+		warn(time.Minute, message, w.election, slog.String("error", Explain(err)))
+	}
+}
+
+// warningFor returns the message for attempts that have failed for this long, or "" while the error may pass by itself.
+func warningFor(err error, failingFor, leaseDuration time.Duration) string {
+	switch {
+	case RefusesUser(err):
+		return "Redis refuses this process, so it cannot lead: check the user, the password and the rights"
+	case failingFor < leaseDuration:
+		return ""
+	case IsOfFenceFloor(err):
+		return "Config.FenceFloor fails, so this process cannot lead: check the source of the floor"
+	default:
+		return "Redis is away or fails, so this process cannot lead: check the address and the server"
+	}
+}
+
+// NoteEpoch takes the latest epoch that was observed, and warns if it is lower than the one before.
+func (w *Warner) NoteEpoch(epoch uint64) {
+	if w == nil || epoch == 0 {
+		return
+	}
+	if epoch < w.lastEpoch {
+		warn(time.Minute, "The epoch went back, because Redis has lost data: give Redis persistence, or set Volatile for the Manager",
+			w.election, slog.Uint64("epoch", epoch), slog.Uint64("before", w.lastEpoch))
+	}
+	w.lastEpoch = epoch
+}
+
+// WarnWithoutEpoch says once why t has no epoch, if it has none. Call it when the program asks for the epoch.
+func (t *Term) WarnWithoutEpoch() {
+	c := t.candidate
+	if t.Epoch != 0 || c == nil {
+		return
+	}
+	const message = "The program asks for an epoch, and gets 0: with a Redlock Manager, set Config.QuorumFencing"
+	c.warnsWithoutEpoch.Do(func() {
+		if c.Logger.IsZero() {
+			warn(never, message, slog.String("lease", c.Election))
+		} else {
+			c.Logger.Info(message)
+		}
+	})
+}
+
+const never time.Duration = math.MaxInt64
+
+// warn writes a message to slog's default logger, unless that logger has had it within repeatAfter.
+func warn(repeatAfter time.Duration, message string, attrs ...slog.Attr) {
+	if logger := slog.Default(); warned.claim(logger, message, repeatAfter) {
+		logger.LogAttrs(context.Background(), slog.LevelWarn, "redlock: "+message, attrs...)
+	}
+}
+
+// warned belongs to the process, as slog's default logger does. So a loop around Lead, or a thousand elections, log no more than one.
+var warned warnings
+
+// warnings records when a logger last had each message.
+type warnings struct {
+	mu       sync.Mutex
+	logger   *slog.Logger
+	loggedAt map[string]time.Time
+}
+
+// claim reports whether the message is due, and then counts it as logged.
+func (w *warnings) claim(logger *slog.Logger, message string, repeatAfter time.Duration) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if logger != w.logger {
+		w.logger, w.loggedAt = logger, make(map[string]time.Time)
+	}
+	if at, wasLogged := w.loggedAt[message]; wasLogged && time.Since(at) < repeatAfter {
+		return false
+	}
+	w.loggedAt[message] = time.Now()
+	return true
+}
