@@ -1,0 +1,67 @@
+//go:build unix
+
+package docs
+
+import (
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/command"
+	"github.com/ndyakov/go-redlock/internal/testkit/process"
+	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
+)
+
+// buildReadmeProgram returns the binary of the README's program, with another address of Redis.
+func buildReadmeProgram(t *testing.T, address string) string {
+	t.Helper()
+	pages := readPages(t, root)
+	readme := pages[slices.IndexFunc(pages, func(p page) bool { return p.file == "README.md" })]
+	before, after, found := strings.Cut(readme.blocks[slices.IndexFunc(readme.blocks, isFile)].text, "localhost:6379")
+	if !found {
+		t.Fatal("the README's program has no address to replace")
+	}
+	binary := filepath.Join(t.TempDir(), "hello")
+	write(t, binary+".go", []byte(before+address+after))
+	args := []string{"build", "-o", binary}
+	if raceEnabled() { // The build cache has the packages in this form.
+		args = append(args, "-race")
+	}
+	if out, err := command.Go(append(args, binary+".go")...).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return binary
+}
+
+func TestReadmeProgramReleasesAtSIGTERMAndFailsAfterALoss(t *testing.T) {
+	const patience, lease = 30 * time.Second, "{/hello}:lease"
+	server := redistest.Start(t)
+	binary := buildReadmeProgram(t, server.Addr())
+	startLeader := func() *process.Logged {
+		p := process.StartLogged(t, "hello", exec.Command(binary))
+		wait.For(t, patience, "the program leads", func() bool { return strings.Contains(p.Log(), "leading with epoch") })
+		return p
+	}
+
+	stopped := startLeader()
+	if err := stopped.Signal(syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	if !stopped.ExitsWithin(patience) || stopped.Err() != nil {
+		t.Fatal("the program does not exit with 0 after SIGTERM")
+	}
+	if server.Client().Exists(t.Context(), lease).Val() != 0 {
+		t.Error("the lease is not released")
+	}
+
+	lost := startLeader()
+	server.Client().Del(t.Context(), lease)
+	if !lost.ExitsWithin(patience) || lost.Err() == nil {
+		t.Error("the program does not fail after a loss")
+	}
+}
