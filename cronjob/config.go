@@ -129,6 +129,13 @@ type Config struct {
 	// error. Default: none, and only Redis counts.
 	FenceFloor func(ctx context.Context, job string) (uint64, error)
 
+	// CanWork says whether runs can succeed on this replica. While it fails, the replica leaves each run to the others for 30s,
+	// or for half of the time after which the tick would be missed if that is less. It then begins the run itself, so
+	// jobs go on if the check fails everywhere. A replica that stops while the check fails has no TerminationGracePeriod.
+	//
+	// It is called before each attempt to begin a run, also for several jobs at once, and must return when ctx ends. Default: none.
+	CanWork func(ctx context.Context) error
+
 	// OnChange is called with the name of a job whose Status may have changed, on whichever replica: when a run begins or ends, when
 	// the job is suspended, resumed, triggered or rescheduled, and when its Problem changes. Use it to wake a reconciler. Calls come
 	// one after the other while Run runs, and delay no job. Each must return when ctx ends.

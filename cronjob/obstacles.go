@@ -21,6 +21,8 @@ type obstacles struct {
 	delayEnds  time.Time // of the lock delay, as far as it is excused
 	takenSince time.Time
 	stranger   *candidate.Holder // that had recorded no run at the last look
+
+	yield yield
 }
 
 func (o *obstacles) isRetrying() bool { return o.err != nil }
@@ -51,7 +53,7 @@ func (w *worker) noteAttempt(ctx context.Context, err error) {
 
 	p := w.plan()
 	pause := backoff.Jittered(min(shortPause(w.s.cfg.LeaseDuration)<<min(o.attempts, 3), p.job().StartingDeadline/4))
-	for _, bound := range []time.Duration{p.due.Sub(w.s.now()), redlock.DelayOf(err)} {
+	for _, bound := range []time.Duration{p.due.Sub(w.s.now()), redlock.DelayOf(err), time.Until(o.yield.until)} {
 		if bound > 0 {
 			pause = min(pause, bound)
 		}

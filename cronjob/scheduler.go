@@ -147,7 +147,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		stop(err)
 	}
 	<-ctx.Done()
-	defer time.AfterFunc(s.cfg.TerminationGracePeriod, func() { terminate(context.Cause(ctx)) }).Stop()
+	defer time.AfterFunc(s.gracePeriod(ctx), func() { terminate(context.Cause(ctx)) }).Stop()
 	s.end(session)
 	if cause := context.Cause(ctx); candidate.IsClosed(cause) {
 		return fmt.Errorf("cronjob: %w", cause)

@@ -108,7 +108,7 @@ func (w *worker) takeNews() bool {
 	return true
 }
 
-var errBusy = errors.New("a run has no end yet")
+var errBusy = errors.New("a run has no end yet, or is left to another replica")
 
 // claim stores the record if it has to change. It returns the term if that record begins a run. p is the plan before any reading.
 func (w *worker) claim(ctx context.Context, p plan) (*candidate.Term, error) {
@@ -120,6 +120,9 @@ func (w *worker) claim(ctx context.Context, p plan) (*candidate.Term, error) {
 	}
 	if !p.mustStore {
 		return nil, w.probe(ctx, p)
+	}
+	if p.mustRun && w.mustYield(ctx, p) {
+		return nil, errBusy
 	}
 	term, err := w.redis.Acquire(ctx, w.snapshot().record.Fence)
 	if err != nil {

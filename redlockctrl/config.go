@@ -222,7 +222,7 @@ type Config struct {
 // BindFlags. Your flag then keeps its meaning, and the variable still gives the setting.
 func (c *Config) BindFlags(flags *flag.FlagSet) {
 	c.setDefaults()
-	name := cmp.Or(c.FlagName, "leader-elect-redis")
+	name := c.addressFlag()
 	c.Redis.BindFlags(flags, name)
 	flags.BoolVar(&c.OrLease, name+"-or-lease", c.OrLease, "elect with the Kubernetes Lease, and use Redis for fast handovers and outages of the API server")
 	flags.BoolVar(&c.AndLease, name+"-and-lease", c.AndLease, "lead only with the Kubernetes Lease as well, during a migration")
@@ -239,6 +239,8 @@ func (c *Config) BindFlags(flags *flag.FlagSet) {
 	})
 	c.durations.bindFlags(flags, name)
 }
+
+func (c *Config) addressFlag() string { return cmp.Or(c.FlagName, "leader-elect-redis") }
 
 // bindUnlessTaken leaves a name to a program that has had such a flag for longer than this package: a second one would panic.
 func bindUnlessTaken(flags *flag.FlagSet, prefix, setting, usage string, set func(source, value string) error) {

@@ -42,6 +42,11 @@ type Manager struct {
 	collectors [2]prometheus.Collector // no slice: a Manager has always been comparable
 	hasStarted atomic.Bool
 	saysPlain  sync.Once // that FencedClient has no epochs
+
+	// AddJobs uses these.
+	addressFlag string
+	election    *resourcelock.Config // It is that of Lock.
+	schedulers  atomic.Int32
 }
 
 // NewManager replaces ctrl.NewManager. It reads the environment variables, and logs which kind of election it uses. Without an address
@@ -114,6 +119,7 @@ func (c Config) NewManager(cluster *rest.Config, o manager.Options) (*Manager, e
 
 func (m *Manager) build(c Config, cluster *rest.Config, o manager.Options) error {
 	c.setDefaults()
+	m.addressFlag = c.addressFlag()
 	if err := c.readEnvironment(); err != nil {
 		return err
 	}
@@ -163,8 +169,10 @@ func (m *Manager) buildOnRedis(c Config, cluster *rest.Config, o manager.Options
 		c.Redis.Manager.Logger = logger
 	}
 	logRedisTo(logger.WithName("go-redis"), c.OrLease)
-	if m.Redis, err = connect.Open(c.Redis); err != nil {
-		return err
+	if m.Redis == nil { // A test in virtual time brings its own connection.
+		if m.Redis, err = connect.Open(c.Redis); err != nil {
+			return err
+		}
 	}
 	if m.events, err = newEvents(cmp.Or(o.LeaderElectionConfig, cluster), logger); err != nil {
 		return err
@@ -189,6 +197,7 @@ func (m *Manager) buildOnRedis(c Config, cluster *rest.Config, o manager.Options
 	if m.Lock, err = resourcelock.New(lock); err != nil {
 		return err
 	}
+	m.election = &lock
 	m.ready = &readiness{lock: lock, probeStores: m.Lock.Probe}
 	m.elector = electorhook.ForManager(m.Lock)
 	o.LeaderElectionResourceLockInterface, o.BaseContext = m.elector, baseContext(m.Lock, o.BaseContext)

@@ -1,0 +1,94 @@
+package redlockctrl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+
+	"sigs.k8s.io/controller-runtime/pkg/metrics"
+
+	"github.com/ndyakov/go-redlock/cronjob"
+	"github.com/ndyakov/go-redlock/internal/candidate"
+)
+
+// ErrNoRedis says that [Manager.AddJobs] was called without an address of Redis, as in "make run". The manager still works, so a
+// program may go on without its jobs.
+var ErrNoRedis = errors.New("jobs need Redis, which has no address")
+
+// AddJobs lets the manager run jobs, each tick on one of its replicas, whether or not that replica leads. It also adds the liveness
+// check "jobs", or "jobs-2" and so on in further calls. Call it before Start. Use the Scheduler to change the jobs later, and do not
+// run it yourself. Without an address of Redis, the error is [ErrNoRedis].
+//
+// The zero Config will do: Manager, Identity, Logger and Registerer default to those of this manager. The default Namespace is the
+// namespace of the election, a dot, and [Config.Name], such as "billing.my-operator". So clusters with their own names each run every
+// tick, and a change of the name makes all jobs new. To keep the records of jobs that have run before, give their Namespace.
+//
+// A replica leaves ticks to the others while it has lost the API server, or fails [Config.CanWork] or the CanWork of cfg. If all
+// replicas do, ticks still run, up to 30s late: see [cronjob.Config.CanWork]. With AndLease only the check of cfg counts.
+// A leader that steps down or has lost the lease interrupts its runs without a grace period, and another replica repeats them.
+//
+// Redis alone keeps the records of jobs, also with OrLease. See docs/operators.md#jobs.
+func (m *Manager) AddJobs(cfg cronjob.Config, jobs ...cronjob.Job) (*cronjob.Scheduler, error) {
+	if m.Redis == nil {
+		return nil, fmt.Errorf("redlockctrl: %w: give --%s, or set REDLOCK_REDIS", ErrNoRedis, m.addressFlag)
+	}
+	scheduler, err := cronjob.New(m.jobsConfig(cfg), jobs...)
+	if err != nil {
+		return nil, fmt.Errorf("redlockctrl: %w", err)
+	}
+	check := "jobs"
+	if n := m.schedulers.Add(1); n > 1 { // A second check with the same name would replace the first.
+		check = fmt.Sprintf("jobs-%d", n)
+	}
+	if err := m.AddHealthzCheck(check, scheduler.Check); err != nil {
+		return nil, fmt.Errorf("redlockctrl: call AddJobs before Start: %w", err)
+	}
+	if err := m.Add(scheduler); err != nil {
+		return nil, fmt.Errorf("redlockctrl: adding jobs: %w", err)
+	}
+	return scheduler, nil
+}
+
+// jobsConfig completes cfg with what the manager has.
+func (m *Manager) jobsConfig(cfg cronjob.Config) cronjob.Config {
+	name := url.PathEscape(m.election.Name) // A name may have a slash, and a namespace may not.
+	cfg.Namespace = cmp.Or(cfg.Namespace, m.election.Namespace+"."+name)
+	cfg.Manager = cmp.Or(cfg.Manager, m.Redis.Manager)
+	cfg.Identity = cmp.Or(cfg.Identity, m.Lock.Identity())
+	if cfg.Logger.IsZero() {
+		cfg.Logger = m.election.Logger.WithName("jobs")
+	}
+	if cfg.Registerer == nil {
+		cfg.Registerer = metrics.Registry
+	}
+	cfg.CanWork = checkAll(checkTerm(m.Lock.BaseContext()), m.election.CanWork, cfg.CanWork)
+	return cfg
+}
+
+// checkTerm returns a check that fails once this replica steps down or has lost the lease. The manager releases the lease only after
+// the runs have returned, so their grace period would keep the next leader waiting.
+func checkTerm(leading context.Context) func(context.Context) error {
+	return func(context.Context) error {
+		if term := candidate.From(leading); term.Lease != nil {
+			return term.StopCause()
+		}
+		return nil
+	}
+}
+
+// checkAll returns a check that fails with the first error of checks. It skips those that are nil.
+func checkAll(checks ...func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		for _, check := range checks {
+			if check == nil {
+				continue
+			}
+			if err := check(ctx); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
