@@ -29,7 +29,8 @@ func (l *ledger) followOrReturn(job *version, quietSince time.Time, leaseDuratio
 		return l.now.Add(leaseDuration)
 	}
 	from := runs.Latest(heard, job.at)
-	if !l.Next.After(l.now) { // the newer replica may only be restarting, so its tick still runs
+	// The newer replica may only be restarting, so its tick still runs. A suspended one would only skip a tick of this replica.
+	if !l.Next.After(l.now) && !l.Suspend {
 		from = runs.Latest(from, l.Next)
 	}
 	l.changeSchedule(nil, job, from)

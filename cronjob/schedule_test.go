@@ -115,17 +115,21 @@ func TestRunOfAnotherSchedulerStandsForATickOrForNone(t *testing.T) {
 }
 
 func TestSuspensionByAReplicaThatIsRolledBackEnds(t *testing.T) {
-	inBothModes(t, func(t *testing.T, w *world) {
-		job := w.job(Every(time.Hour), 0)
-		w.start(0, job)
-		w.sleepUntil(30 * time.Minute)
-		job.Suspend = true
-		canary := w.start(0, job)
-		w.sleepUntil(90 * time.Minute)
-		canary.stop()
-		w.sleepUntil(181 * time.Minute)
-		w.wantRuns(time.Hour, 2, 3)
-	})
+	for _, gone := range []time.Duration{70 * time.Minute, 90 * time.Minute, 110 * time.Minute} {
+		t.Run(fmt.Sprint(gone), func(t *testing.T) {
+			inBothModes(t, func(t *testing.T, w *world) {
+				job := w.job(Every(time.Hour), 0)
+				w.start(0, job)
+				w.sleepUntil(30 * time.Minute)
+				job.Suspend = true
+				canary := w.start(0, job)
+				w.sleepUntil(gone)
+				canary.stop()
+				w.sleepUntil(181 * time.Minute)
+				w.wantRuns(time.Hour, 2, 3)
+			})
+		})
+	}
 }
 
 func TestClockThatWasAheadIsReportedWithItsRemedy(t *testing.T) {
