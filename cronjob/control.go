@@ -70,6 +70,7 @@ var ErrRunning = runs.ErrRunning
 
 // Forget is Remove, and also deletes the job's last run, its history, and any suspension or trigger from Redis. Three small keys
 // stay: :fence and :term keep the fencing tokens growing if the name comes back, and :last-run says that the job was forgotten.
+// With Redlock, a node that is late or away may keep the other keys too. The next job with this name ignores them.
 //
 // If the job has a Since, the other replicas end it too. Otherwise call Forget on every replica, because a replica that still has
 // the job begins it anew. The command redlock forget never ends a job: all replicas that have it begin it anew, even with a Since.

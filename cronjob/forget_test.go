@@ -2,6 +2,7 @@ package cronjob
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -10,61 +11,78 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 )
 
-// inStep lets all nodes execute a command before the next one arrives. Otherwise a node that is late may be left out of Forget, which
-// needs only a majority, and keep its keys.
-func inStep(replicas ...*replica) {
-	for _, r := range replicas {
-		r.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, time.Millisecond) })
+// wantOnlyLastingKeys checks the keys that Forget has left. It needs only a majority, so a late node may keep more.
+func (w *world) wantOnlyLastingKeys() {
+	w.t.Helper()
+	var others [][]string
+	for _, server := range w.servers {
+		if keys := server.Keys(); !slices.Equal(keys, []string{"{/job}:fence", "{/job}:last-run", "{/job}:term"}) {
+			others = append(others, keys)
+		}
+	}
+	if len(others) > len(w.servers)/2 {
+		w.t.Errorf("these keys are left: %v", others)
 	}
 }
 
 func TestForgottenJobLeavesOnlyWhatKeepsItsTokensGrowing(t *testing.T) {
-	inBothModes(t, func(t *testing.T, w *world) {
-		w.leaseDuration = longLease
-		job := w.job(hourly, 10*time.Minute)
-		a, b := w.start(0, job), w.start(time.Second, job)
-		w.sleepUntil(65 * time.Minute)
-		w.must(a.scheduler.Suspend)
-		for _, r := range []*replica{a, b} {
-			if err := r.scheduler.Forget(t.Context(), "job"); !errors.Is(err, ErrRunning) {
-				t.Errorf("during a run the error is %v", err)
-			}
+	for _, late := range []time.Duration{0, time.Millisecond, 20 * time.Millisecond, 300 * time.Millisecond, 5 * time.Second} {
+		t.Run(fmt.Sprint("a node is late by ", late), func(t *testing.T) {
+			inBothModes(t, func(t *testing.T, w *world) { testForgetWithLateNode(t, w, late) })
+		})
+	}
+}
+
+func testForgetWithLateNode(t *testing.T, w *world, late time.Duration) {
+	isRedlock := len(w.servers) > 1
+	w.leaseDuration = longLease
+	job := w.job(hourly, 10*time.Minute)
+	a, b := w.start(0, job), w.start(time.Second, job)
+	w.sleepUntil(65 * time.Minute)
+	w.must(a.scheduler.Suspend)
+	for _, r := range []*replica{a, b} {
+		if err := r.scheduler.Forget(t.Context(), "job"); !errors.Is(err, ErrRunning) {
+			t.Errorf("during a run the error is %v", err)
 		}
-		w.sleepUntil(75 * time.Minute)
-		if s := a.status(t); s.Runs[0].Result != Succeeded {
-			t.Errorf("the run has not ended normally: %+v", s)
+	}
+	w.sleepUntil(75 * time.Minute)
+	if s := a.status(t); s.Runs[0].Result != Succeeded {
+		t.Errorf("the run has not ended normally: %+v", s)
+	}
+	w.must(a.scheduler.Trigger)
+
+	for _, r := range []*replica{a, b} {
+		if isRedlock {
+			r.links[0].Delay(bubble.ToServer, late)
 		}
-		inStep(a, b)
-		w.must(a.scheduler.Forget)
-		w.must(b.scheduler.Forget)
-		time.Sleep(time.Second)
-		for _, server := range w.servers {
-			if keys := server.Keys(); !slices.Equal(keys, []string{"{/job}:fence", "{/job}:last-run", "{/job}:term"}) {
-				t.Errorf("these keys are left: %v", keys)
-			}
-		}
-		a.stop()
-		b.stop()
-		w.sleepUntil(150 * time.Minute)
-		r := w.start(0, job)
-		w.sleepUntil(180*time.Minute + time.Second)
-		if w.wantRuns(time.Hour, 1, 3); len(r.status(t).Runs) != 1 || w.hasLogged("error") {
-			t.Errorf("the job has a past: %+v\n%s", r.status(t), &w.log)
-		}
-	})
+		w.must(r.scheduler.Forget)
+	}
+	time.Sleep(time.Second)
+	w.wantOnlyLastingKeys()
+	a.stop()
+	b.stop()
+
+	w.sleepUntil(150 * time.Minute)
+	r := w.start(0)
+	if isRedlock {
+		r.links[2].Cut() // Now each majority has the node that was late.
+	}
+	setOn(t, job, r)
+	w.sleepUntil(180*time.Minute + time.Second)
+	if w.wantRuns(time.Hour, 1, 3); len(r.status(t).Runs) != 1 || w.hasLogged("error") {
+		t.Errorf("the job has a past: %+v\n%s", r.status(t), &w.log)
+	}
 }
 
 func TestLastReplicaToForgetAJobRemovesWhatItHasStoredAgain(t *testing.T) {
 	inBothModes(t, func(t *testing.T, w *world) {
 		a, b := w.start(0, w.job(hourly, 0)), w.start(0, w.job(hourly, 0))
 		w.sleepUntil(65 * time.Minute)
-		inStep(a, b)
 		w.must(a.scheduler.Forget)
 		w.must(b.scheduler.Forget)
 		time.Sleep(time.Second)
-		if w.wantRuns(time.Hour, 1); len(w.servers[0].Keys()) != 3 {
-			t.Errorf("these keys are left: %v", w.servers[0].Keys())
-		}
+		w.wantRuns(time.Hour, 1)
+		w.wantOnlyLastingKeys()
 	})
 }
 

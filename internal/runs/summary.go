@@ -98,8 +98,13 @@ func (r LastRun) History(ctx context.Context, m *redlock.Manager, keys candidate
 
 // isOfFormerJob reports whether t is older than the job of r. A triggered run can begin before a Since that is rounded up.
 func (r LastRun) isOfFormerJob(t redlock.Term) bool {
-	if r.FirstFence != 0 && t.Epoch >= r.FirstFence {
+	knowsItsRuns := r.FirstFence != 0 || r.IsScheduled() && r.Outcome == ""
+	switch {
+	case r.FirstFence != 0 && t.Epoch >= r.FirstFence:
 		return false
+	case knowsItsRuns && !r.Forgotten.At.IsZero():
+		return true // A late node keeps the former terms and the term of Forget itself, and their times are by other clocks.
+	default:
+		return t.Start.Before(r.Since) || t.Start.Before(r.Forgotten.At)
 	}
-	return t.Start.Before(r.Since) || t.Start.Before(r.Forgotten.At)
 }
