@@ -14,16 +14,25 @@ type version struct {
 	Job
 	at     time.Time     // when this replica got it
 	offset time.Duration // from a tick to its run
+
+	// scheduledAt identifies the version in the record, and orders it among the versions of all replicas. It is less than a millisecond
+	// after at, and differs between replicas whose clocks show the same time. Otherwise each would take the other's schedule for its own.
+	scheduledAt time.Time
 }
 
-// newVersion returns a version of the job whose name, with the namespace, is fullName.
-func newVersion(j Job, fullName string, at time.Time) version {
-	v := version{Job: j, at: at}
+// newVersion returns a replica's version of the job whose name, with the namespace, is fullName.
+func newVersion(j Job, fullName, identity string, at time.Time) version {
+	v := version{Job: j, at: at, scheduledAt: at.Add(hashToDuration(identity, time.Millisecond))}
 	if j.Spread > 0 {
-		sum := sha256.Sum256([]byte(fullName))
-		v.offset = time.Duration(binary.BigEndian.Uint64(sum[:]) % uint64(j.Spread)).Truncate(time.Millisecond)
+		v.offset = hashToDuration(fullName, j.Spread).Truncate(time.Millisecond)
 	}
 	return v
+}
+
+// hashToDuration returns a duration below limit that depends only on name.
+func hashToDuration(name string, limit time.Duration) time.Duration {
+	sum := sha256.Sum256([]byte(name))
+	return time.Duration(binary.BigEndian.Uint64(sum[:]) % uint64(limit))
 }
 
 // next returns the first tick after t, or the zero Time.
@@ -53,7 +62,7 @@ func (j *Job) hasNextTick(r runs.LastRun) bool {
 
 // agrees reports whether v is in force in r. It is if v has stored the next tick, even if its Schedule gives another one each time.
 func (v *version) agrees(r runs.LastRun) bool {
-	return r.Suspend == v.Suspend && r.Offset == v.offset && (r.ScheduledAt.Equal(v.at) || v.hasNextTick(r))
+	return r.Suspend == v.Suspend && r.Offset == v.offset && (r.ScheduledAt.Equal(v.scheduledAt) || v.hasNextTick(r))
 }
 
 // mergeEdits returns the versions without the edits that move no tick: those take the place of the version before, and keep its time.
@@ -107,7 +116,7 @@ func (l *ledger) applyEdits(versions []version) {
 			l.beginJob(v)
 		case l.ScheduledAt.IsZero(): // a command or an early format has written the record, without a next tick
 			l.setSchedule(v)
-		case !v.at.After(l.ScheduledAt):
+		case !v.scheduledAt.After(l.ScheduledAt):
 		case i > 0 && versions[i-1].agrees(l.LastRun):
 			l.changeSchedule(&versions[i-1], v, v.at)
 		case !v.agrees(l.LastRun):
@@ -143,7 +152,7 @@ func (l *ledger) changeSchedule(former, v *version, at time.Time) {
 // setSchedule gives the record the tick of v that follows Through.
 func (l *ledger) setSchedule(v *version) {
 	l.Next, l.Fault = v.nextOrFault(l.Through)
-	l.Offset, l.Zone, l.ScheduledAt, l.AskedAt = v.offset, v.zone(l.now), v.at, time.Time{}
+	l.Offset, l.Zone, l.ScheduledAt, l.AskedAt = v.offset, v.zone(l.now), v.scheduledAt, time.Time{}
 	l.Since = runs.Latest(l.Since, v.Since.Round(0)) // this replica may still have a former job
 	if l.Suspend = v.Suspend; l.Suspend {
 		l.Waiting = time.Time{}

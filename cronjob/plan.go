@@ -38,6 +38,7 @@ type facts struct {
 	leaseDuration time.Duration
 	epoch         uint64 // of this replica's lease, or 0 without one
 	isRunning     bool   // this replica is in the run of the record
+	isPolling     bool   // this replica has no subscription to the channel of the job
 }
 
 // job returns its latest version.
@@ -79,7 +80,7 @@ func decide(f facts, now time.Time) plan {
 	l := openLedger(f, job, now)
 	l.applyEdits(p.versions)
 	if !job.agrees(l.LastRun) {
-		p.due = l.followOrReturn(job, f.quietSince, f.leaseDuration)
+		p.due = l.followOrReturn(job, f.quietSince, f.answerTimeout())
 		p.hasReturned = job.agrees(l.LastRun)
 	}
 	if p.isFollowing = !job.agrees(l.LastRun); !p.isFollowing {

@@ -156,7 +156,7 @@ func TestRunThatTimesOutFailsAndIsNotRepeatedAfterALossOfData(t *testing.T) {
 func TestYearOfMissedSecondsKeepsThePhase(t *testing.T) {
 	j, then := Job{Schedule: Every(time.Second), TimeZone: time.UTC, StartingDeadline: time.Hour}, time.Unix(1e9, 250)
 	want := then.AddDate(1, 0, 0)
-	f := facts{versions: []version{{Job: j, at: then}}}
+	f := facts{versions: []version{newVersion(j, "/job", "replica", then)}}
 	f.record = runs.LastRun{Through: then, Next: j.next(then), ScheduledAt: then}
 	if p := decide(f, want.Add(time.Second/2)); !p.record.Tick.Equal(want) || p.missed > 2*maxCounted {
 		t.Errorf("%v runs after %d steps", p.record.Tick, p.missed)

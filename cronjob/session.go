@@ -50,10 +50,11 @@ const (
 func (s *Scheduler) newWorker(j Job) *worker {
 	name := s.cfg.Namespace + "/" + j.Name
 	log := s.cfg.Logger.WithValues("job", name)
+	first := newVersion(j, name, s.cfg.Identity, s.wallTime())
 	return &worker{
 		job: j.Name, name: name, s: s, session: s.session, redis: s.settings.NewJob(j.Name, log), log: log,
 		woken: make(chan struct{}, 1), ended: make(chan struct{}), activity: queued, isStale: true,
-		facts: facts{versions: []version{newVersion(j, name, s.wallTime())}, identity: s.cfg.Identity, leaseDuration: s.cfg.LeaseDuration},
+		facts: facts{versions: []version{first}, identity: s.cfg.Identity, leaseDuration: s.cfg.LeaseDuration},
 	}
 }
 

@@ -61,7 +61,7 @@ func (w *worker) update(change func(*facts)) {
 func (w *worker) edit(j Job) {
 	w.update(func(f *facts) {
 		at := runs.Latest(w.s.wallTime(), f.job().at.Add(1))
-		f.versions = append(slices.Clip(f.versions), newVersion(j, w.name, at))
+		f.versions = append(slices.Clip(f.versions), newVersion(j, w.name, f.identity, at))
 	})
 	w.wake()
 }
@@ -97,6 +97,7 @@ const pollWithoutChannel = time.Minute
 // takeNews notes what the subscription has heard, and reports whether that is anything.
 func (w *worker) takeNews() bool {
 	news := w.notices.Take()
+	w.update(func(f *facts) { f.isPolling = news.IsDeaf })
 	if news.HadGap {
 		w.probeAt = w.s.wallTime()
 	}
