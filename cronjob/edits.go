@@ -51,6 +51,27 @@ func (j *Job) nextOrFault(t time.Time) (tick time.Time, fault string) {
 		j.Schedule, tick.Format(time.RFC3339Nano), t.Format(time.RFC3339Nano))
 }
 
+// maxYearsBetweenTicks is the gap between the leap days around 2100.
+const maxYearsBetweenTicks = 8
+
+// previous returns the last tick after Since and up to t, or the zero Time. It bisects, because a Schedule only looks forward.
+func (j *Job) previous(t time.Time) time.Time {
+	var last time.Time
+	from, to := runs.Latest(j.Since, t.AddDate(-maxYearsBetweenTicks, 0, 0)), t
+	for to.Sub(from) > time.Millisecond {
+		middle := from.Add(to.Sub(from) / 2)
+		if tick := j.next(middle); tick.IsZero() || tick.After(t) {
+			to = middle
+		} else {
+			from, last = middle, tick
+		}
+	}
+	if last.IsZero() || !j.next(last.Add(-1)).Equal(last) {
+		return time.Time{} // An interval has no fixed ticks: only the record knew them.
+	}
+	return last
+}
+
 // isAfter reports whether r is of a former job with the same name.
 func (j *Job) isAfter(r runs.LastRun) bool { return r.Through.Before(j.Since) }
 

@@ -60,6 +60,7 @@ type plan struct {
 	missed      int
 	abandoned   runs.Run
 	hasReturned bool // to this replica's schedule
+	hadNoRecord bool // neither Redis nor this replica knew the job
 
 	isFollowing bool      // the schedule of a newer replica
 	due         time.Time // when to ask again, or zero if only news can change the plan
@@ -100,6 +101,7 @@ func decide(f facts, now time.Time) plan {
 		p.mustStore = l.isChanged
 	}
 	p.record, p.missed = l.LastRun, l.missed
+	p.hadNoRecord = f.record == runs.LastRun{}
 	p.publish(f, shown, l.requests, now)
 
 	p.status = runs.NewSummary(f.stored().At(now).WithPreview(shown), l.requests, f.held, now)

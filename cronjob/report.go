@@ -90,6 +90,9 @@ var (
 
 // reportStored logs what the record of p has settled.
 func (w *worker) reportStored(p plan) {
+	if p.hadNoRecord {
+		w.reportNoRecord(p.job(), p.record.Created)
+	}
 	if p.hasReturned {
 		w.log.Info("No replica has the newer schedule any more: returning to that of this replica", "nextTick", p.record.Next)
 	}
@@ -97,6 +100,19 @@ func (w *worker) reportStored(p plan) {
 		w.reportFailure(errAbandoned, p.abandoned)
 	}
 	w.reportMissed(errTooLate, p.missed, p.record.LastMissed)
+}
+
+// reportNoRecord names the tick that is lost if Redis has lost the job. It logs no error, because a first deployment looks the same.
+func (w *worker) reportNoRecord(job *version, created time.Time) {
+	if !created.After(job.Since) {
+		return // The record covers the whole life of the job.
+	}
+	log := w.log
+	if tick := job.previous(created); !tick.IsZero() {
+		log = log.WithValues("previousTick", tick)
+	}
+	log.Info("Redis has no record of the job, so it counts as new and catches up no earlier tick",
+		"remedy", "if the job is not new, trigger it unless its previous tick has run, and give Redis a volume")
 }
 
 func (w *worker) reportMissed(reason error, ticks int, latest time.Time) {
