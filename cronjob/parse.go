@@ -1,6 +1,7 @@
 package cronjob
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/bits"
@@ -83,7 +84,8 @@ func parseFields(text string, words []string) (Schedule, error) {
 		return nil, err
 	}
 	if c.nextReading(time.Unix(0, 0).UTC()).IsZero() {
-		return nil, errors.New("it never ticks, because none of its months has such a day: give an earlier day or another month")
+		return nil, errors.New("it never ticks, because none of its months has such a day: give an earlier day or another month. " +
+			"For a job that runs only on demand, give any valid schedule, set Suspend, and use Trigger")
 	}
 	if minuteAndHour := words[0] + words[1]; strings.ContainsAny(minuteAndHour, "*?") {
 		c.followsClock = true
@@ -148,12 +150,26 @@ func (f cronField) standardItem(item string) (string, error) {
 	case !hasFirst || !hasLast:
 		return "", fmt.Errorf("%q is not one of its values or a range of them: give %s", span, f.values())
 	case first > last:
-		return "", fmt.Errorf("the range %q runs backwards: put the lower value first, or give two ranges with a comma", span)
+		return "", fmt.Errorf("the range %q runs backwards: give the list %q to wrap around", item, f.wrapAround(first, last, step))
 	case f.name == dayOfWeek && last == 7:
 		return daysToSunday(first, step), nil
 	default:
 		return item, nil
 	}
+}
+
+// wrapAround lists the values of a range that passes the end of the field, such as sat-sun.
+func (f cronField) wrapAround(first, last, step int) string {
+	period := cmp.Or(len(f.names), f.max-f.min+1) // A week has eight numbers, but seven names.
+	var list []string
+	for value := first; value <= last+period; value += step {
+		if i := (value - f.min) % period; len(f.names) > 0 {
+			list = append(list, f.names[i])
+		} else {
+			list = append(list, strconv.Itoa(f.min+i))
+		}
+	}
+	return strings.Join(list, ",")
 }
 
 func (f cronField) value(text string) (_ int, isValid bool) {
