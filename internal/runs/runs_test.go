@@ -64,6 +64,7 @@ func TestSummarySaysHowTheLastRunHasEnded(t *testing.T) {
 		bad     bool
 	}{
 		{LastRun{Through: tick}, 0, "waits for its first tick", false},
+		{LastRun{Through: tick, ScheduledAt: tick}, 0, "its schedule has no tick to come", false},
 		{running, 7, "running", false},
 		{running, 8, "interrupted: its process died, stopped or lost the lease", true},
 		{running.Finish(nil, tick), 0, "succeeded", false},

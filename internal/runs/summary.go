@@ -1,7 +1,6 @@
 package runs
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -60,7 +59,7 @@ func readWithHolder(ctx context.Context, m *redlock.Manager, keys candidate.Keys
 func NewSummary(r LastRun, c Control, held uint64, now time.Time) *Summary {
 	s := &Summary{
 		LastRun: r, IsRunning: r.Outcome == Running && r.Fence == held, IsSuspended: c.Suspension.IsOn || r.Suspend, IsTriggered: r.Awaits(c),
-		Result: cmp.Or(string(r.Outcome), "waits for its first tick"),
+		Result: r.describe(),
 	}
 	if c.Stops(r) {
 		s.RetryAt = time.Time{}
@@ -68,6 +67,18 @@ func NewSummary(r LastRun, c Control, held uint64, now time.Time) *Summary {
 	s.NextRun = Earliest(s.TickDue(), s.RetryAt)
 	s.SetProblem(s.findProblem(c, held, now))
 	return s
+}
+
+// describe returns the Result of a job that has no Problem.
+func (r LastRun) describe() string {
+	switch {
+	case r.Outcome != "":
+		return string(r.Outcome)
+	case !r.ScheduledAt.IsZero() && r.FirstTick().IsZero():
+		return "its schedule has no tick to come"
+	default:
+		return "waits for its first tick"
+	}
 }
 
 // TickDue returns when the run of the next tick is due. That is the zero Time if there is no such tick, or if the job is suspended.
