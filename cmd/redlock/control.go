@@ -29,8 +29,9 @@ name, an election, and a job that does not obey.` + controlHelp,
 
 func newResumeCommand(g *globals) *cobra.Command {
 	return g.withJob(resume, &cobra.Command{
-		Use:   "resume NAME",
-		Short: "End the suspension of a job",
+		Use:        "resume NAME",
+		Short:      "End the suspension of a job",
+		SuggestFor: []string{"unsuspend", "unpause"},
 		Long: `End what redlock suspend has begun. The job goes on with its next tick, and catches nothing up.
 A job that its own program suspends, with Job.Suspend, stays suspended. It is no error if the job
 is not suspended.` + controlHelp,

@@ -89,3 +89,16 @@ func TestTimeoutOfAJobIsNamed(t *testing.T) {
 	j.want("trigger", `^job is triggered\n$`)
 	j.await("status", jobsHeader+`job .* failed: the run has reached its Timeout of 50ms\n$`)
 }
+
+func TestUnknownCommandDoesNotSuggestItsOpposite(t *testing.T) {
+	t.Parallel()
+	for command, want := range map[string]string{
+		"unsuspend": "Did you mean this? resume (see",
+		"untrigger": `for "redlock" (see`,
+		"supsend":   "Did you mean this? suspend (see",
+	} {
+		if code, _, stderr := runLine(t, command, "job"); code != exitUsage || !strings.Contains(stderr, want) {
+			t.Errorf("%s: exit code %d: %s", command, code, stderr)
+		}
+	}
+}

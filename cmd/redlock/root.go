@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"runtime/debug"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -84,6 +85,9 @@ func newRootCommand(g *globals) *cobra.Command {
 func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	g := &globals{stderr: watchPipe(hideInMessages(stderr, args))}
 	root := newRootCommand(g)
+	if slices.ContainsFunc(args, isNegation) {
+		root.SuggestionsMinimumDistance = 1 // By default cobra takes "un" for a typo, and suggests the opposite command.
+	}
 	root.SetArgs(args)
 	root.SetOut(hideInResults(stdout, args))
 	root.SetErr(g.stderr)
@@ -102,6 +106,8 @@ func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	}
 	return exitCode(err)
 }
+
+func isNegation(word string) bool { return strings.HasPrefix(word, "un") }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
