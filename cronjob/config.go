@@ -42,7 +42,8 @@ type Job struct {
 	Schedule Schedule
 
 	// TimeZone is the zone in which the Schedule is read, and in which Run gets its tick. Replicas with different zones have different
-	// schedules, so set it if the zones of your machines may differ. Default: time.Local.
+	// schedules, so set it if the zones of your machines may differ. Default: time.Local. That is UTC if Go cannot load the zone in the
+	// variable TZ, as in an image without tzdata. The Scheduler then logs an error.
 	TimeZone *time.Location
 
 	// Run does the work of the tick that was scheduled for this time. fence is higher for each run: send it with every write, so that

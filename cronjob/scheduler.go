@@ -22,6 +22,7 @@ type Scheduler struct {
 
 	changes      *changes
 	askForRights sync.Once
+	checkZone    sync.Once
 
 	mu      sync.Mutex
 	jobs    map[string]Job
@@ -52,6 +53,7 @@ func (s *Scheduler) Set(j Job) error {
 	if err := j.complete(); err != nil {
 		return fmt.Errorf("cronjob: job %q: %w", j.Name, err)
 	}
+	s.reportUnknownZone(j)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.session != nil {
