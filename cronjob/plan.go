@@ -38,6 +38,7 @@ type facts struct {
 	leaseDuration time.Duration
 	epoch         uint64 // of this replica's lease, or 0 without one
 	isRunning     bool   // this replica is in the run of the record
+	isPolling     bool   // this replica has no subscription to the channel of the job
 }
 
 // job returns its latest version.
@@ -59,6 +60,7 @@ type plan struct {
 	missed      int
 	abandoned   runs.Run
 	hasReturned bool // to this replica's schedule
+	hadNoRecord bool // neither Redis nor this replica knew the job
 
 	isFollowing bool      // the schedule of a newer replica
 	due         time.Time // when to ask again, or zero if only news can change the plan
@@ -79,7 +81,7 @@ func decide(f facts, now time.Time) plan {
 	l := openLedger(f, job, now)
 	l.applyEdits(p.versions)
 	if !job.agrees(l.LastRun) {
-		p.due = l.followOrReturn(job, f.quietSince, f.leaseDuration)
+		p.due = l.followOrReturn(job, f.quietSince, f.answerTimeout())
 		p.hasReturned = job.agrees(l.LastRun)
 	}
 	if p.isFollowing = !job.agrees(l.LastRun); !p.isFollowing {
@@ -99,6 +101,7 @@ func decide(f facts, now time.Time) plan {
 		p.mustStore = l.isChanged
 	}
 	p.record, p.missed = l.LastRun, l.missed
+	p.hadNoRecord = f.record == runs.LastRun{}
 	p.publish(f, shown, l.requests, now)
 
 	p.status = runs.NewSummary(f.stored().At(now).WithPreview(shown), l.requests, f.held, now)
