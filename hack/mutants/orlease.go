@@ -32,10 +32,10 @@ var orLeaseMutants = []mutant{
 
 	// 3. The mark is given up first, and only while the API server answers.
 	{"a leader counts on its mark until the removal is confirmed", "resourcelock.TestOrLeaseGivesUpItsMarkBeforeItRemovesIt", "internal/kubelock/orlease_renew.go", []string{
-		"	t.setMark(t.nextMark(apiHasAnswered))\n	if t.marked != pair.NoCopy {",
+		"	t.setMark(t.nextMark(apiHasAnswered))\n	if t.lease.marked != pair.NoCopy {",
 		"	next := t.nextMark(apiHasAnswered)\n	if next != pair.NoCopy {\n		t.setMark(next)",
 		"	case kubelease.EndsTerm(err):",
-		"	case err == nil && claim.Mark == nil:\n		t.leaseUntil = sent.Add(claim.LeaseDuration)\n		t.setMark(pair.NoCopy)\n	case kubelease.EndsTerm(err):"}},
+		"	case err == nil && claim.Mark == nil:\n		t.lease.validUntil = sent.Add(claim.LeaseDuration)\n		t.setMark(pair.NoCopy)\n	case kubelease.EndsTerm(err):"}},
 	{"a silent Redis is given up without the API server", "test/sim/orlease.TestLeaderStays", "internal/pair/leader.go", []string{
 		"l.RedisAnswers || keepsSilentCopy",
 		"l.RedisAnswers || keepsSilentCopy && false"}},
@@ -84,7 +84,7 @@ var orLeaseMutants = []mutant{
 	// 5. Only the Lease ends a term.
 	{"a leader that has lost Redis stops", "test/sim/orlease.TestLeaderStays", "internal/kubelock/orlease_term.go", []string{
 		"if v.Left() <= 0 {",
-		"if v.Left() <= 0 || t.copy != nil && !t.copy.Held() {"}},
+		"if v.Left() <= 0 || t.redis.copy != nil && !t.redis.copy.Held() {"}},
 	{"a leader takes back a Lease that a later holder has released", "resourcelock.TestOrLeaseEndsAfterALaterHolderHasReleasedTheLease", "internal/kubelease/holding.go", []string{
 		"return acquired != nil && ",
 		"return false && acquired != nil && "}},

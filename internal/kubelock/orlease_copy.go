@@ -16,28 +16,28 @@ import (
 // renewRedis renews the copy. If there is none, it takes up to timeout to store one.
 func (t *orLeaseTerm) renewRedis(timeout time.Duration) {
 	t.mu.Lock()
-	latest := t.copy
+	latest := t.redis.copy
 	t.mu.Unlock()
 	var err error
 	if latest != nil {
 		err = t.extendCopy(latest)
 	}
 	// The copy of a term that is lost stays until its work has returned.
-	if (latest == nil || !latest.Held()) && t.Held() && t.renewing.Err() == nil {
+	if (latest == nil || !latest.Held()) && t.Held() && t.renewers.ctx.Err() == nil {
 		if lost := t.dropCopy(); lost != nil {
-			t.leaseIsDue.send()
-			_ = lost.Release(t.renewing, redlock.EndReleased, wire.Ending{}) // it is repeated in the background
+			t.renewers.leaseIsDue.send()
+			_ = lost.Release(t.renewers.ctx, redlock.EndReleased, wire.Ending{}) // it is repeated in the background
 		}
 		err = t.storeCopy(timeout)
 	}
 	if hasChanged := t.noteProblem(redisName, err); hasChanged || err == nil && (latest == nil || !latest.Held()) {
-		t.leaseIsDue.send() // for another mark
+		t.renewers.leaseIsDue.send() // for another mark
 	}
 }
 
 // extendCopy waits for one RetryPeriod. A later answer still extends the copy, but Redis is then too slow to be worth a mark.
 func (t *orLeaseTerm) extendCopy(c *candidate.Copy) error {
-	ctx, cancel := context.WithTimeout(t.renewing, t.store.cfg.RetryPeriod)
+	ctx, cancel := context.WithTimeout(t.renewers.ctx, t.store.cfg.RetryPeriod)
 	defer cancel()
 	err := c.Extend(ctx, t.term.LeaseDuration())
 	select {
@@ -48,40 +48,44 @@ func (t *orLeaseTerm) extendCopy(c *candidate.Copy) error {
 	if err != nil {
 		return err
 	}
-	return t.locate(c)
+	return t.locate(c, false)
 }
 
 // locate records where the copy is, for the next mark. It returns an error if no follower could get a proof there. A server without an
 // ID is no error, because users may choose that.
-func (t *orLeaseTerm) locate(c *candidate.Copy) error {
+func (t *orLeaseTerm) locate(c *candidate.Copy, logsMissingID bool) error {
 	place, err := c.Locate()
 	t.mu.Lock()
-	defer t.mu.Unlock()
-	switch {
-	case err == nil:
-		t.place = &place
-	case errors.Is(err, wire.ErrNoID) && t.place == nil:
-		return nil
+	if err == nil {
+		t.redis.place = &place
 	}
-	return err
+	lacksID := errors.Is(err, wire.ErrNoID) && t.redis.place == nil
+	t.mu.Unlock()
+	if !lacksID {
+		return err
+	}
+	if logsMissingID {
+		t.store.info("Redis does not tell its ID, so this term lasts only while the Kubernetes Lease does", "reason", err.Error())
+	}
+	return nil
 }
 
 // noteRequest takes a request to step down. Nobody can follow a leader that cannot release a valid Lease. So the leader stays until
 // the API server has confirmed another write, or the Lease has expired.
 func (t *orLeaseTerm) noteRequest() {
 	t.mu.Lock()
-	t.isAsked = true
-	hasExpired := t.leaseUntil.Until() <= 0
+	t.redis.asksToStepDown = true
+	hasExpired := t.lease.validUntil.Until() <= 0
 	t.mu.Unlock()
 	if hasExpired {
 		t.stepDown()
 	}
-	t.leaseIsDue.send()
+	t.renewers.leaseIsDue.send()
 }
 
 // stepDown tells the work at once, because the elector's call may have returned.
 func (t *orLeaseTerm) stepDown() {
-	t.request()
+	t.beginStepDown()
 	if current := t.store.currentTerm(); current != nil {
 		t.store.stepDownIfAsked(current)
 	}
@@ -90,7 +94,7 @@ func (t *orLeaseTerm) stepDown() {
 var errRedisTaken = errors.New("Redis has the lease of another term")
 
 func (t *orLeaseTerm) storeCopy(timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(t.renewing, timeout)
+	ctx, cancel := context.WithTimeout(t.renewers.ctx, timeout)
 	defer cancel()
 	if errors.Is(t.problem(redisName), errRedisTaken) {
 		if err := t.checkForOtherTerm(ctx); err != nil {
@@ -98,7 +102,7 @@ func (t *orLeaseTerm) storeCopy(timeout time.Duration) error {
 		}
 	}
 	t.mu.Lock()
-	metadata := t.metadata
+	metadata := t.redis.metadata
 	t.mu.Unlock()
 	stored, err := t.term.Copy(ctx, metadata)
 	if candidate.IsContended(err) {
@@ -109,25 +113,22 @@ func (t *orLeaseTerm) storeCopy(timeout time.Duration) error {
 	}
 	isFirst := t.adoptCopy(stored, metadata) == 1
 	held, _ := stored.Context(context.Background()) // it ends with the copy
-	context.AfterFunc(held, func() { t.Held() })
-	if _, err := stored.Locate(); errors.Is(err, wire.ErrNoID) && isFirst {
-		t.store.info("Redis does not tell its ID, so this term lasts only while the Kubernetes Lease does", "reason", err.Error())
-	}
-	return t.locate(stored)
+	context.AfterFunc(held, t.expireIfDue)
+	return t.locate(stored, isFirst)
 }
 
 // adoptCopy makes c the latest copy, and returns its number. It first stores metadata that has changed while c was on its way.
 func (t *orLeaseTerm) adoptCopy(c *candidate.Copy, metadata string) pair.Copy {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for metadata != t.metadata {
-		metadata = t.metadata
+	for metadata != t.redis.metadata {
+		metadata = t.redis.metadata
 		t.mu.Unlock()
-		_ = c.SetMetadata(t.renewing, metadata) // Whoever has changed it got ErrInconclusive, and may try again.
+		_ = c.SetMetadata(t.renewers.ctx, metadata) // Whoever has changed it got ErrInconclusive, and may try again.
 		t.mu.Lock()
 	}
-	t.copy, t.copies, t.place = c, t.copies+1, nil
-	return t.copies
+	t.redis.copy, t.redis.copyID, t.redis.place = c, t.redis.copyID+1, nil
+	return t.redis.copyID
 }
 
 // checkForOtherTerm returns an error while Redis has another term, and for two RetryPeriods after that. In that time the followers in
@@ -136,9 +137,9 @@ func (t *orLeaseTerm) checkForOtherTerm(ctx context.Context) error {
 	other, err := candidate.Read(ctx, t.store.cfg.Manager, t.store.candidate.Keys)
 	switch {
 	case other.Held() && other.HolderIdentity != candidate.UnknownHolder: // a proof has no name
-		t.otherSeenAt = time.Now()
+		t.redis.otherSeenAt = time.Now()
 		return fmt.Errorf("%w, that of %q: if it runs in another cluster, give each cluster its own name or database", errRedisTaken, other.HolderIdentity)
-	case time.Since(t.otherSeenAt) < 2*t.store.cfg.RetryPeriod:
+	case time.Since(t.redis.otherSeenAt) < 2*t.store.cfg.RetryPeriod:
 		return errRedisTaken
 	default:
 		return err
@@ -149,8 +150,8 @@ func (t *orLeaseTerm) checkForOtherTerm(ctx context.Context) error {
 func (t *orLeaseTerm) dropCopy() *candidate.Copy {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	latest := t.copy
-	t.copy = nil
+	latest := t.redis.copy
+	t.redis.copy = nil
 	t.checkValidity()
 	return latest
 }

@@ -56,16 +56,11 @@ func (s *orLeaseStore) logWait() {
 
 // noteProblem records the result of a leader's renewal in one store, and logs what is new.
 func (t *orLeaseTerm) noteProblem(store string, err error) (hasChanged bool) {
-	if t.renewing.Err() != nil {
+	if t.renewers.ctx.Err() != nil {
 		return false
 	}
 	t.mu.Lock()
-	log := t.outages[store]
-	if errors.Is(err, errRedisTaken) && !errors.Is(t.problems[store], errRedisTaken) { // This cause needs another remedy.
-		log = outageLog{}
-	}
-	news, lasted := log.record(err != nil, time.Now())
-	t.problems[store], t.outages[store] = err, log
+	news, lasted := t.status(store).record(err, time.Now())
 	t.mu.Unlock()
 
 	switch epoch := t.term.Epoch; news {
@@ -89,16 +84,16 @@ func (t *orLeaseTerm) outlook(store string) string {
 
 // explainFailure says why no renewal counts. The caller holds t.mu.
 func (t *orLeaseTerm) explainFailure() error {
-	leaseErr := t.problems[leaseName]
+	leaseErr := t.lease.renewal.err
 	if leaseErr == nil {
 		leaseErr = context.DeadlineExceeded
 	}
-	age := (t.store.cfg.Manager.Validity(t.claim.LeaseDuration) - t.leaseUntil.Until()).Round(time.Second)
+	age := (t.store.cfg.Manager.Validity(t.lease.claim.LeaseDuration) - t.lease.validUntil.Until()).Round(time.Second)
 	inRedis := "Redis has no copy of the term that the Lease names"
 	switch {
-	case t.problems[redisName] != nil:
-		inRedis = "Redis fails too (" + candidate.Explain(t.problems[redisName]) + ")"
-	case t.copy != nil && t.marked == t.copies && t.copy.Held() && t.markUntil.After(t.leaseUntil):
+	case t.redis.renewal.err != nil:
+		inRedis = "Redis fails too (" + candidate.Explain(t.redis.renewal.err) + ")"
+	case t.lease.marks(&t.redis) && t.redis.copy.Held() && t.lease.markValidUntil.After(t.lease.validUntil):
 		inRedis = fmt.Sprintf("Redis may carry a leader only for MaxAPIOutage, %v", t.maxOutage)
 	}
 	return fmt.Errorf("the API server has confirmed no write of the Lease for %v, and %s: %w", age, inRedis, leaseErr)

@@ -3,6 +3,7 @@ package kubelock
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
@@ -14,6 +15,17 @@ import (
 
 // An orLeaseTerm has one goroutine for each store, so that a store that hangs never delays the other. Both renew when the elector asks
 // for it, and a renewal may outlast that call. This file has the renewals of the Lease, and orlease_copy.go those in Redis.
+
+// renewers are the goroutines of a term.
+type renewers struct {
+	sync.WaitGroup
+
+	// ctx ends with the term, or earlier if the term is left to expire.
+	ctx  context.Context
+	stop context.CancelFunc
+
+	leaseIsDue, redisIsDue, hasResult signal
+}
 
 // signal wakes one goroutine. Signals that it has not received yet count as one.
 type signal chan struct{}
@@ -28,14 +40,14 @@ func (s signal) send() {
 }
 
 func (t *orLeaseTerm) start() {
-	t.renewers.Go(func() { t.renewOn(t.leaseIsDue, t.renewLease) })
-	t.renewers.Go(func() { t.renewOn(t.redisIsDue, func() { t.renewRedis(callTimeout(t.term.LeaseDuration())) }) })
+	t.renewers.Go(func() { t.renewOn(t.renewers.leaseIsDue, t.renewLease) })
+	t.renewers.Go(func() { t.renewOn(t.renewers.redisIsDue, func() { t.renewRedis(callTimeout(t.term.LeaseDuration())) }) })
 	t.renewers.Go(t.monitorAPIServer)
 }
 
 // monitorAPIServer ends the term if only a new process can use the API server again.
 func (t *orLeaseTerm) monitorAPIServer() {
-	err := t.store.client.Monitor.Lead(t.renewing, t.leaseIsDue.send)
+	err := t.store.client.Monitor.Lead(t.renewers.ctx, t.renewers.leaseIsDue.send)
 	if err == nil {
 		return
 	}
@@ -45,16 +57,16 @@ func (t *orLeaseTerm) monitorAPIServer() {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.lose(loss)
+	t.life.lose(loss)
 }
 
 func (t *orLeaseTerm) renewOn(isDue signal, renew func()) {
-	for t.renewing.Err() == nil {
+	for t.renewers.ctx.Err() == nil {
 		select {
 		case <-isDue:
 			renew()
-			t.hasNews.send()
-		case <-t.renewing.Done():
+			t.renewers.hasResult.send()
+		case <-t.renewers.ctx.Done():
 		}
 	}
 }
@@ -67,14 +79,14 @@ func (t *orLeaseTerm) Extend(ctx context.Context, _ time.Duration) error {
 	for {
 		select {
 		case <-retry.C:
-			t.leaseIsDue.send()
-			t.redisIsDue.send()
+			t.renewers.leaseIsDue.send()
+			t.renewers.redisIsDue.send()
 			retry.Reset(t.store.cfg.RetryPeriod / 2) // The term is at risk, so it must not miss a moment in which the server works.
-		case <-t.hasNews:
+		case <-t.renewers.hasResult:
 			if t.Held() && (t.ValidUntil().After(validUntil) || t.leaseValidUntil().After(leaseUntil)) {
 				return nil
 			}
-		case <-t.life.Done():
+		case <-t.life.ctx.Done():
 			return t.Err()
 		case <-ctx.Done():
 			return t.renewalError(ctx.Err())
@@ -95,23 +107,23 @@ func (t *orLeaseTerm) renewalError(ended error) error {
 func (t *orLeaseTerm) leaseValidUntil() boottime.Instant {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.leaseUntil
+	return t.lease.validUntil
 }
 
 // renewLease writes the Lease, and once more if the answer allows another mark.
 func (t *orLeaseTerm) renewLease() {
 	t.mu.Lock()
-	wasAsked := t.isAsked
+	wasAsked := t.redis.asksToStepDown
 	t.mu.Unlock()
 	err := t.writeLease(false)
 	if wasAsked && err == nil {
 		t.stepDown()
 	}
 	t.mu.Lock()
-	isMarkDue := err == nil && t.nextMark(true) != t.marked
+	isMarkDue := err == nil && t.nextMark(true) != t.lease.marked
 	t.mu.Unlock()
 	if isMarkDue {
-		t.hasNews.send()
+		t.renewers.hasResult.send()
 		err = t.writeLease(true)
 	}
 	t.noteProblem(leaseName, err)
@@ -122,17 +134,17 @@ func (t *orLeaseTerm) writeLease(apiHasAnswered bool) error {
 	if err != nil {
 		return err
 	}
-	sent, err := t.holding.Renew(t.renewing, claim)
+	sent, err := t.holding.Renew(t.renewers.ctx, claim)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
 	case kubelease.EndsTerm(err):
-		t.lose(candidate.Loss{Reason: redlock.LossGone, Why: err})
-	case err == nil && t.renewing.Err() == nil && !t.checkValidity().IsZero():
+		t.life.lose(candidate.Loss{Reason: redlock.LossGone, Why: err})
+	case err == nil && t.renewers.ctx.Err() == nil && !t.checkValidity().IsZero():
 		manager := t.store.cfg.Manager
-		t.leaseUntil = sent.Add(manager.Validity(claim.LeaseDuration))
-		if t.mayBeMarked = claim.Mark != nil; t.mayBeMarked {
-			t.markUntil = sent.Add(manager.Validity(claim.Stated))
+		t.lease.validUntil = sent.Add(manager.Validity(claim.LeaseDuration))
+		if t.lease.mayBeMarked = claim.Mark != nil; t.lease.mayBeMarked {
+			t.lease.markValidUntil = sent.Add(manager.Validity(claim.Stated))
 		}
 	}
 	return err
@@ -142,31 +154,31 @@ func (t *orLeaseTerm) writeLease(apiHasAnswered bool) error {
 func (t *orLeaseTerm) prepareWrite(apiHasAnswered bool) (kubelease.Claim, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	claim := t.claim
-	if err := t.renewing.Err(); err != nil {
+	claim := t.lease.claim
+	if err := t.renewers.ctx.Err(); err != nil {
 		return claim, err
 	}
 	t.setMark(t.nextMark(apiHasAnswered))
-	if t.marked != pair.NoCopy {
-		claim.Mark = &kubelease.Mark{Place: *t.place, Election: t.term.Election, Holder: t.term.Holder().HolderIdentity}
-		claim.Stated, t.mayBeMarked = t.maxOutage, true
+	if t.lease.marked != pair.NoCopy {
+		claim.Mark = &kubelease.Mark{Place: *t.redis.place, Election: t.term.Election, Holder: t.term.Holder().HolderIdentity}
+		claim.Stated, t.lease.mayBeMarked = t.maxOutage, true
 	}
-	return claim, t.renewing.Err() // the term may have depended on the last mark
+	return claim, t.renewers.ctx.Err() // the term may have depended on the last mark
 }
 
 // nextMark returns the copy that the next write names. The caller holds t.mu.
 func (t *orLeaseTerm) nextMark(apiHasAnswered bool) pair.Copy {
-	leader := pair.Leader{Marked: t.marked, RedisAnswers: t.problems[redisName] == nil, APIHasAnswered: apiHasAnswered}
-	if t.copy != nil && t.place != nil && t.copy.Held() {
-		leader.Held = t.copies
+	leader := pair.Leader{Marked: t.lease.marked, RedisAnswers: t.redis.renewal.err == nil, APIHasAnswered: apiHasAnswered}
+	if t.redis.copy != nil && t.redis.place != nil && t.redis.copy.Held() {
+		leader.Held = t.redis.copyID
 	}
 	return leader.NextMark()
 }
 
 // setMark notes the mark of the next write, and stops counting on any other. The caller holds t.mu.
 func (t *orLeaseTerm) setMark(next pair.Copy) {
-	if next != t.marked {
-		t.marked, t.markUntil = next, boottime.Instant{}
+	if next != t.lease.marked {
+		t.lease.marked, t.lease.markValidUntil = next, boottime.Instant{}
 	}
 	t.checkValidity()
 }
@@ -175,5 +187,13 @@ func (t *orLeaseTerm) setMark(next pair.Copy) {
 func (t *orLeaseTerm) problem(store string) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.problems[store]
+	return t.status(store).err
+}
+
+// status returns the state of the renewals in a store. The caller holds t.mu.
+func (t *orLeaseTerm) status(store string) *renewalStatus {
+	if store == leaseName {
+		return &t.lease.renewal
+	}
+	return &t.redis.renewal
 }

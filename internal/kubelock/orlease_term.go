@@ -15,56 +15,42 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// orLeaseTerm is the candidate.Lease of a term with OrLease. This file has its validity and its end, and orlease_renew.go its renewals.
+// orLeaseTerm is the candidate.Lease of a term with OrLease. This file has its validity and its end. These rules always hold:
+//   - The term lasts while the Lease is valid, or while both the mark and the copy that it names are valid.
+//   - A term that has ended never resumes, whatever confirmation arrives late.
+//   - The term stops counting on a mark before it sends a write with another mark or none.
+//   - The term ends before either store is released.
 type orLeaseTerm struct {
 	store     *orLeaseStore
 	term      *candidate.Term
 	holding   *kubelease.Holding
 	maxOutage time.Duration
+	renewers  renewers
 
-	life      context.Context // ends with the term; its cause is the error of Err
-	end       context.CancelCauseFunc
-	lost      chan struct{}
-	requested context.Context // ends when the leader is asked to step down
-	request   context.CancelFunc
+	// mustStepDown is closed by beginStepDown.
+	mustStepDown  chan struct{}
+	beginStepDown func()
 
-	renewing               context.Context
-	stopRenewing           context.CancelFunc
-	renewers               sync.WaitGroup
-	leaseIsDue, redisIsDue signal
-	hasNews                signal // a renewal has ended
-
-	otherSeenAt time.Time // when another term last had Redis; it belongs to renewRedis
-
-	mu                    sync.Mutex
-	claim                 kubelease.Claim // without a mark
-	leaseUntil, markUntil boottime.Instant
-	expiry                *time.Timer
-	copy                  *candidate.Copy // the latest; nil if it has been released
-	place                 *wire.Place     // where a follower could last prove the end of that copy; nil if nowhere
-	copies, marked        pair.Copy       // the number of the latest copy, and of that in the last write that was sent
-	mayBeMarked           bool            // until a write without a mark is confirmed
-	metadata              string          // for the next copy
-	problems              map[string]error
-	outages               map[string]outageLog
-	isAsked               bool // Redis has brought a request to step down
-	isReleased            bool
+	mu         sync.Mutex
+	life       lifetime
+	lease      leaseState
+	redis      redisState
+	isReleased bool
 }
 
 func newOrLeaseTerm(s *orLeaseStore, won *candidate.Term, holding *kubelease.Holding, claim kubelease.Claim, sent boottime.Instant) *orLeaseTerm {
 	t := &orLeaseTerm{
-		store: s, term: won, holding: holding, claim: claim, metadata: won.FirstMetadata(),
-		maxOutage:  kubelease.MaxOutage(s.cfg.MaxAPIOutage, claim.LeaseDuration),
-		leaseUntil: sent.Add(s.cfg.Manager.Validity(claim.LeaseDuration)),
-		lost:       make(chan struct{}), problems: make(map[string]error), outages: make(map[string]outageLog),
-		leaseIsDue: newSignal(), redisIsDue: newSignal(), hasNews: newSignal(),
+		store: s, term: won, holding: holding, mustStepDown: make(chan struct{}),
+		maxOutage: kubelease.MaxOutage(s.cfg.MaxAPIOutage, claim.LeaseDuration),
+		renewers:  renewers{leaseIsDue: newSignal(), redisIsDue: newSignal(), hasResult: newSignal()},
+		lease:     leaseState{claim: claim, validUntil: sent.Add(s.cfg.Manager.Validity(claim.LeaseDuration))},
+		redis:     redisState{metadata: won.FirstMetadata()},
 	}
-	t.life, t.end = context.WithCancelCause(context.Background())
-	t.requested, t.request = context.WithCancel(context.Background())
-	t.renewing, t.stopRenewing = context.WithCancel(t.life)
-	t.mu.Lock()
+	t.beginStepDown = sync.OnceFunc(func() { close(t.mustStepDown) })
+	t.mu.Lock() // The timer may fire at once.
 	defer t.mu.Unlock()
-	t.expiry = time.AfterFunc(t.leaseUntil.Until(), func() { t.Held() })
+	t.life = newLifetime(time.AfterFunc(t.lease.validUntil.Until(), t.expireIfDue))
+	t.renewers.ctx, t.renewers.stop = context.WithCancel(t.life.ctx)
 	return t
 }
 
@@ -75,71 +61,66 @@ func (t *orLeaseTerm) ValidUntil() time.Time {
 	return t.checkValidity()
 }
 
-// checkValidity is ValidUntil for a caller that holds t.mu. It ends a term whose validity is over. So call it before a confirmation is
-// counted, and after anything that shortens the validity.
+// checkValidity ends a term whose validity is over, and otherwise returns the end of the validity. The caller holds t.mu. Call it before
+// a confirmation is counted, and after anything that shortens the validity.
 func (t *orLeaseTerm) checkValidity() time.Time {
-	if t.life.Err() != nil {
+	if t.life.ctx.Err() != nil {
 		return time.Time{}
 	}
 	now := time.Now()
-	v := pair.Validity{Lease: t.leaseUntil.Time().Sub(now)}
-	if t.copy != nil && t.marked == t.copies {
-		v.Mark, v.Copy = t.markUntil.Time().Sub(now), t.copy.ValidUntil().Sub(now)
-	}
+	v := t.lease.validity(&t.redis, now)
 	if v.Left() <= 0 {
-		t.lose(t.explainExpiry())
+		t.life.lose(t.explainExpiry())
 		return time.Time{}
 	}
-	t.expiry.Reset(v.Left())
+	t.life.expiry.Reset(v.Left())
 	return now.Add(v.Left())
 }
 
 func (t *orLeaseTerm) explainExpiry() candidate.Loss {
-	if t.problems[leaseName] == nil {
+	if t.lease.renewal.err == nil {
 		return candidate.Loss{Reason: redlock.LossExpired, Why: errors.New("its validity is over: the process was paused, or no store has answered")}
 	}
 	return candidate.Loss{Reason: redlock.LossUnreachable, Why: t.explainFailure()}
 }
 
-// lose ends the term as lost, unless it has ended. The caller holds t.mu.
-func (t *orLeaseTerm) lose(why candidate.Loss) {
-	if t.life.Err() == nil {
-		t.end(why)
-		t.expiry.Stop()
-		close(t.lost)
-	}
+// expireIfDue ends the term if its validity is over. The timer alone would be late after a pause of the process.
+func (t *orLeaseTerm) expireIfDue() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.checkValidity()
 }
 
 func (t *orLeaseTerm) Held() bool { return !t.ValidUntil().IsZero() }
 
 func (t *orLeaseTerm) Lost() <-chan struct{} {
-	t.Held()
-	return t.lost
+	t.expireIfDue()
+	return t.life.lost
 }
 
 func (t *orLeaseTerm) Err() error {
-	t.Held()
-	return context.Cause(t.life)
+	t.expireIfDue()
+	return context.Cause(t.life.ctx)
 }
 
 func (t *orLeaseTerm) Context(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(parent)
-	stop := context.AfterFunc(t.life, func() { cancel(context.Cause(t.life)) })
+	stop := context.AfterFunc(t.life.ctx, func() { cancel(context.Cause(t.life.ctx)) })
 	return ctx, func() {
 		stop()
 		cancel(nil)
 	}
 }
 
-func (t *orLeaseTerm) ReleaseRequested() <-chan struct{} { return t.requested.Done() }
+func (t *orLeaseTerm) ReleaseRequested() <-chan struct{} { return t.mustStepDown }
 
-func (t *orLeaseTerm) StopRenewing() { t.stopRenewing() }
+func (t *orLeaseTerm) StopRenewing() { t.renewers.stop() }
 
 // SetMetadata replaces the metadata of the copy in Redis, and of all later ones.
 func (t *orLeaseTerm) SetMetadata(ctx context.Context, metadata string) error {
 	t.mu.Lock()
-	t.metadata = metadata
-	latest := t.copy
+	t.redis.metadata = metadata
+	latest := t.redis.copy
 	t.mu.Unlock()
 	err := errors.New("this term has no copy in Redis yet")
 	if latest != nil && t.Held() {
@@ -160,11 +141,11 @@ func (t *orLeaseTerm) Supersede(_ context.Context, epoch uint64) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.checkValidity().IsZero() {
-		return context.Cause(t.life)
+		return context.Cause(t.life.ctx)
 	}
-	t.claim.Epoch = max(t.claim.Epoch, epoch)
-	t.leaseIsDue.send()
-	t.request()
+	t.lease.claim.Epoch = max(t.lease.claim.Epoch, epoch)
+	t.renewers.leaseIsDue.send()
+	t.beginStepDown()
 	return nil
 }
 
@@ -172,9 +153,8 @@ func (t *orLeaseTerm) Supersede(_ context.Context, epoch uint64) error {
 func (t *orLeaseTerm) Release(ctx context.Context, reason redlock.EndReason, ending wire.Ending) error {
 	t.mu.Lock()
 	t.checkValidity()
-	t.end(redlock.ErrNotHeld)
-	t.expiry.Stop()
-	claim, isAPIFailing, wasReleased := t.claim, t.problems[leaseName] != nil, t.isReleased
+	t.life.end(redlock.ErrNotHeld)
+	claim, isAPIFailing, wasReleased := t.lease.claim, t.lease.renewal.err != nil, t.isReleased
 	t.isReleased = true
 	t.mu.Unlock()
 	if wasReleased {
@@ -186,7 +166,7 @@ func (t *orLeaseTerm) Release(ctx context.Context, reason redlock.EndReason, end
 		}
 		return t.releaseCopy(ctx, claim.LeaseDuration, reason, ending)
 	})
-	switch cause := context.Cause(t.life); {
+	switch cause := context.Cause(t.life.ctx); {
 	case errors.Is(cause, redlock.ErrLockLost):
 		return cause
 	case leaseErr != nil && redisErr != nil:
@@ -218,12 +198,12 @@ func (t *orLeaseTerm) releaseCopy(ctx context.Context, timeout time.Duration, re
 // abandon ends the renewals of a term that is not released, and removes its mark. So nobody has to wait for MaxAPIOutage, also if
 // Redis goes away now.
 func (t *orLeaseTerm) abandon() {
-	t.stopRenewing()
+	t.renewers.stop()
 	t.mu.Lock()
-	claim, validUntil := t.claim, t.checkValidity()
+	claim, validUntil := t.lease.claim, t.checkValidity()
 	drift := claim.LeaseDuration - t.store.cfg.Manager.Validity(claim.LeaseDuration)
 	claim.Stated = min(time.Until(validUntil)+drift, claim.LeaseDuration) // followers begin their wait again
-	removesMark := !validUntil.IsZero() && t.mayBeMarked && t.leaseUntil.Until() > 0
+	removesMark := !validUntil.IsZero() && t.lease.mayBeMarked && t.lease.validUntil.Until() > 0
 	if removesMark {
 		t.setMark(pair.NoCopy)
 	}
