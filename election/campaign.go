@@ -178,6 +178,6 @@ func (e *Elector) noteResult(ctx context.Context, err error) {
 	case err != nil:
 		e.logger.V(1).Info("Election is still interrupted", "reason", err.Error())
 	}
-	e.warner.NoteAttempt(err)
+	e.warner.RecordAttempt(err)
 	e.failure.Store(&err)
 }

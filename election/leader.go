@@ -38,7 +38,7 @@ func (e *Elector) ReadLeader(ctx context.Context) (Leader, error) {
 
 // NoteTerm tells a candidate of a term that it has not observed, and whose epoch is atMost or lower, so that it notices if Redis
 // forgets that term: see redlock.Witness.NoteLease.
-func (e *Elector) NoteTerm(atMost uint64) { e.candidate.NoteTerm(atMost) }
+func (e *Elector) NoteTerm(atMost uint64) { e.candidate.RecordTerm(atMost) }
 
 func leaderOf(h candidate.Holder) Leader {
 	return Leader{

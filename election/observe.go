@@ -56,8 +56,8 @@ func (e *Elector) noteRead(h candidate.Holder, err error) (candidate.Holder, err
 // noteLeader notes that h leads, which may be this candidate.
 func (e *Elector) noteLeader(h candidate.Holder) {
 	e.notifier.notify(leaderOf(h))
-	e.warner.NoteEpoch(h.Epoch)
-	if e.candidate.Observe(h) {
+	e.warner.RecordEpoch(h.Epoch)
+	if e.candidate.RecordLeader(h) {
 		e.logger.V(1).Info("New leader", "leader", h.HolderIdentity, "epoch", h.Epoch)
 	}
 }

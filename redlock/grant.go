@@ -70,7 +70,7 @@ func (a *acquisition) prepare(c *transport.Command) {
 		return
 	}
 	if term := l.exchange.request().Copy; term != nil {
-		ls.prepareDelayed(c, wire.CopyTerm, ls.tokenArg, ttl, l.opts.metadata, strconv.FormatUint(term.Epoch, 10), term.IsProof)
+		ls.prepareDelayed(c, wire.CopyTerm, ls.tokenArg, ttl, l.opts.metadata, strconv.FormatUint(term.Epoch, 10), term.IsVacancyCheck)
 		return
 	}
 	script, keys := wire.Acquire, []any{l.keyArg}

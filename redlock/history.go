@@ -54,7 +54,7 @@ func (l *Lock) SetEndReason(reason EndReason) {
 // historyEntry is the entry of one lease. A nil *historyEntry stands for none.
 type historyEntry struct{ atomic.Pointer[wire.Entry] }
 
-func newHistoryEntry(identity string, copied *wire.Copy) *historyEntry {
+func newHistoryEntry(identity string, copied *wire.CopyRequest) *historyEntry {
 	if identity == "" {
 		return nil
 	}

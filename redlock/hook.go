@@ -61,7 +61,7 @@ func (x *exchange) request() wire.Request {
 	defer x.mu.Unlock()
 	r := x.asked
 	if r.Copy != nil {
-		r.KeepsTimer = !r.Copy.IsProof && (x.skippedUntil.IsZero() || time.Now().Before(x.skippedUntil))
+		r.KeepsTimer = !r.Copy.IsVacancyCheck && (x.skippedUntil.IsZero() || time.Now().Before(x.skippedUntil))
 	}
 	return r
 }

@@ -199,9 +199,9 @@ type Config struct {
 	FlagName string
 
 	hasDefaults, hasPriorityFlag bool
-	isOrLeaseByDefault           bool // and not by its flag, which makes no sense without an address
+	isOrLeaseByDefault           bool // The program has set OrLease. Only the flag is refused without an address.
 
-	labelSource string // the flag or variable that has set Label
+	labelSource string // Errors name this flag or variable, which has set Label.
 	durations   durations
 }
 
@@ -235,7 +235,7 @@ func (c *Config) BindFlags(flags *flag.FlagSet) {
 	})
 	const labelUsage = "`key` of a label for the leader's Pod, with the name of the Lease as its value"
 	leaderflags.BindUnlessTaken(flags, name, "label", labelUsage, func(source, value string) error {
-		c.setLabel(source, value) // NewManager checks it, like the field
+		c.setLabel(source, value) // NewManager checks the value.
 		return nil
 	})
 	c.durations.bindFlags(flags, name)
@@ -302,6 +302,6 @@ func complete(o *manager.Options) error {
 	lease, renew, retry := ptr.Deref(o.LeaseDuration, 0), ptr.Deref(o.RenewDeadline, 0), ptr.Deref(o.RetryPeriod, 0)
 	candidate.DefaultDurations(&lease, &renew, &retry)
 	o.LeaseDuration, o.RenewDeadline, o.RetryPeriod = &lease, &renew, &retry
-	o.LeaderElection = true // whoever names a Redis does not want all replicas to work
+	o.LeaderElection = true // A user who gives an address of Redis wants an election.
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/leaderflags"
 )
 
-// durations are those that flags and variables give. The others are zero.
+// durations has the values of the flags and variables. A duration that was not given is zero.
 type durations struct {
 	lease, renew, retry duration
 	maxOutage           duration
@@ -24,7 +24,7 @@ type duration = leaderflags.Duration
 
 func (d *durations) settings() []leaderflags.DurationSetting {
 	return []leaderflags.DurationSetting{
-		{Target: &d.lease, Name: "lease-duration", Least: 10 * time.Millisecond, // the allowance for clock drift must leave something
+		{Target: &d.lease, Name: "lease-duration", Least: 10 * time.Millisecond, // The allowance for clock drift would use up a shorter lease.
 			Usage: "`duration` until a crashed leader is replaced; the other two durations follow it"},
 		{Target: &d.renew, Name: "renew-deadline", Least: time.Millisecond,
 			Usage: "`duration` for which a leader tries to renew its lease"},
@@ -68,7 +68,7 @@ func (c *Config) applyDurations(o *manager.Options) error {
 		return err
 	}
 	stored := d.lease.Value.Truncate(time.Second)
-	if !hasRedis && o.LeaderElection && stored <= d.renew.Value { // a follower could take over from a leader that still works
+	if !hasRedis && o.LeaderElection && stored <= d.renew.Value { // A follower could take over from a leader that still works.
 		return fmt.Errorf("%v, of which a Kubernetes Lease keeps %v, and %v: give a lease duration in whole seconds", d.lease, stored, d.renew)
 	}
 	o.LeaseDuration, o.RenewDeadline, o.RetryPeriod = &d.lease.Value, &d.renew.Value, &d.retry.Value
@@ -89,7 +89,7 @@ func (d durations) completedBy(o manager.Options) durations {
 	return d
 }
 
-// check has the rules of client-go, which would apply them only in Start, and name no setting.
+// check applies the rules of client-go. client-go's own error would come only in Start, and would name no flag.
 func (d durations) check() error {
 	switch {
 	case d.lease.Value <= d.renew.Value:

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	eventsPerTerm  = 3 // a warning, "became leader" and "stopped leading"
+	eventsPerTerm  = 3 // The events are a warning, "became leader" and "stopped leading".
 	eventTimeout   = 10 * time.Second
-	lastEventGrace = 100 * time.Millisecond // for which an event may delay the end of the manager
+	lastEventGrace = 100 * time.Millisecond // An event may delay the end of the manager by this much.
 )
 
 // events records the events of the elector in the cluster. The manager's recorder would ignore LeaderElectionConfig, and log errors
@@ -27,7 +27,7 @@ type events struct {
 	api         corev1client.EventsGetter
 	logger      logr.Logger
 	queue       chan *corev1.Event
-	saysFailure sync.Once
+	logsFailure sync.Once
 }
 
 func newEvents(cluster *rest.Config, logger logr.Logger) (*events, error) {
@@ -70,7 +70,7 @@ func (e *events) send(ctx context.Context, event *corev1.Event) {
 	bounded, cancel := context.WithTimeout(ctx, eventTimeout)
 	defer cancel()
 	if _, err := e.api.Events(event.Namespace).Create(bounded, event, metav1.CreateOptions{}); err != nil && ctx.Err() == nil {
-		e.saysFailure.Do(func() {
+		e.logsFailure.Do(func() {
 			e.logger.Info("An event of the election was not recorded; the election works without it", "reason", err.Error())
 		})
 	}

@@ -14,14 +14,14 @@ import (
 //
 // Without an address of Redis there are no epochs. FencedClient then returns the client of GetClient, and the log says so once.
 func (m *Manager) FencedClient(fence fenced.Fence) (client.Client, error) {
-	stamping, err := fence.Client(m.GetClient(), election.EpochFrom) // also without Redis, so that a bad Fence fails everywhere
+	stamping, err := fence.Client(m.GetClient(), election.EpochFrom) // A bad Fence must fail without Redis too.
 	if err != nil {
 		return nil, err
 	}
 	if m.Lock != nil {
 		return stamping, nil
 	}
-	m.saysPlain.Do(func() {
+	m.logsUnfenced.Do(func() {
 		m.GetLogger().WithName("redlock").Info("Writes are not fenced: Redis has no address, so there are no epochs")
 	})
 	return m.GetClient(), nil

@@ -19,10 +19,10 @@ import (
 	"github.com/ndyakov/go-redlock/internal/podlabel"
 )
 
-// How long the end of a term waits for the removal of the label. After that the next leader removes it.
+// The end of a term waits this long for the removal of the label. After that the next leader removes the label.
 const (
 	labelGrace     = time.Second
-	lostLabelGrace = lossGrace / 2 // so that a lost lease is still released
+	lostLabelGrace = lossGrace / 2 // The other half is left for the release of the lost lease.
 )
 
 // leaderLabel is a Runnable of the leader that labels its Pod. The manager releases the lease after its Runnables have returned.
@@ -30,9 +30,9 @@ type leaderLabel struct {
 	labeler *podlabel.Labeler
 	grace   time.Duration
 
-	term     atomic.Pointer[candidate.Term] // nil until this replica leads
-	stopping chan struct{}                  // closed when the manager begins to stop
-	returned chan struct{}                  // closed when Start has returned
+	term     atomic.Pointer[candidate.Term] // The term is nil until this replica leads.
+	stopping chan struct{}                  // The channel is closed when the manager begins to stop.
+	returned chan struct{}                  // The channel is closed when Start has returned.
 }
 
 // addLabel adds the Runnable for Config.Label, if that is set and there is a Pod.
@@ -45,14 +45,14 @@ func (m *Manager) addLabel(c Config, cluster *rest.Config, o manager.Options, lo
 		logger.Info("Not labelling the leader: this process seems to run outside of a Pod", "reason", err.Error())
 		return nil
 	}
-	// Not Config.Name, which counts only in Redis: a Service must select the same value with and without an address.
+	// The value is not Config.Name, because a Service must select the same value with and without an address.
 	label, err := podlabel.New(cmp.Or(o.LeaderElectionConfig, cluster), pod, c.Label, o.LeaderElectionID)
 	if err != nil {
 		return err
 	}
 	label.IsShared = m.Lock == nil && !o.LeaderElection
 	l := &leaderLabel{grace: labelGrace, stopping: make(chan struct{}), returned: make(chan struct{})}
-	if timeout := ptr.Deref(o.GracefulShutdownTimeout, 0); timeout > 0 { // the label must not make a shutdown fail
+	if timeout := ptr.Deref(o.GracefulShutdownTimeout, 0); timeout > 0 { // The label must not make a shutdown fail.
 		l.grace = min(l.grace, timeout/2)
 	}
 	if l.labeler, err = podlabel.NewLabeler(*label, l.leads, logger); err != nil {
@@ -82,7 +82,8 @@ func (c Config) checkLabel(o manager.Options) error {
 	return nil
 }
 
-// leads asks the clock, because a process that was frozen may not have noticed a loss. A plain Lease has no such answer.
+// leads checks the validity of the lease, because a process that was frozen may not have noticed a loss. With a plain Lease it cannot
+// check, and reports true.
 func (l *leaderLabel) leads() bool {
 	t := l.term.Load()
 	return t.Lease == nil || t.Held()
@@ -94,7 +95,9 @@ func (l *leaderLabel) Start(ctx context.Context) error {
 	l.labeler.Set(true)
 	select {
 	case <-ctx.Done():
-	case <-l.stopping: // ctx ends only after the Runnables of all replicas, and one of those may serve the traffic
+	case <-l.stopping:
+		// The manager first stops the Runnables that run on every replica, and only then ends ctx. Those may serve the traffic, so the label
+		// must go earlier.
 	}
 	grace := l.grace
 	if errors.Is(context.Cause(ctx), candidate.ErrLost) {
@@ -114,7 +117,7 @@ func (l *leaderLabel) run(ctx context.Context) (finish func()) {
 	return func() {
 		forget()
 		stop()
-		if l.term.Load() != nil { // a manager that has lost a plain Lease does not wait for its Runnables
+		if l.term.Load() != nil { // A manager that has lost a plain Lease does not wait for its Runnables.
 			awaitAtMost(l.returned, lostLabelGrace)
 		}
 		cancel()

@@ -36,17 +36,17 @@ type Manager struct {
 	// address of Redis.
 	Lock *resourcelock.Lock
 
-	core       *kubelock.Lock // This is Lock, with the methods that are not for users.
-	ready      *readiness
-	events     *events
-	label      *leaderLabel            // nil without Config.Label, or outside of a Pod
-	collectors [2]prometheus.Collector // no slice: a Manager has always been comparable
-	hasStarted atomic.Bool
-	saysPlain  sync.Once // that FencedClient has no epochs
+	core         *kubelock.Lock // core is the same lock as Lock, with the methods that are not for users.
+	ready        *readiness
+	events       *events
+	label        *leaderLabel            // The label is nil without Config.Label, and outside of a Pod.
+	collectors   [2]prometheus.Collector // An array keeps the type Manager comparable.
+	hasStarted   atomic.Bool
+	logsUnfenced sync.Once // FencedClient logs only once that it has no epochs.
 
 	// AddJobs uses these.
 	addressFlag string
-	election    *kubelock.Config // It is that of Lock.
+	election    *kubelock.Config
 	schedulers  atomic.Int32
 }
 
@@ -229,7 +229,7 @@ func (m *Manager) lockConfig(c Config, o manager.Options, logger logr.Logger) ku
 	switch {
 	case !c.AndLease:
 		lock.Priority = c.Priority
-	case c.Priority != 0 || c.CanWork != nil: // replicas with only a Lease would not wait for a better one
+	case c.Priority != 0 || c.CanWork != nil: // Replicas with only a Lease would not wait for a better one.
 		logger.Info("Ignoring Priority and CanWork while the Kubernetes Lease is held as well", "priority", c.Priority)
 	}
 	return lock
@@ -237,7 +237,7 @@ func (m *Manager) lockConfig(c Config, o manager.Options, logger logr.Logger) ku
 
 const checkName = "redis-election"
 
-// baseContext returns contexts that end with the lease, and keep what the user's have.
+// baseContext returns contexts that end with the lease, and that derive from the user's base context.
 func baseContext(lock *resourcelock.Lock, user manager.BaseContextFunc) manager.BaseContextFunc {
 	if user == nil {
 		return lock.BaseContext

@@ -22,7 +22,7 @@ type predecessor struct {
 var losses = []redlock.EndReason{redlock.EndExpired, redlock.EndGone, redlock.EndCrashed}
 
 func (p predecessor) Start(ctx context.Context) error {
-	if epoch := candidate.From(ctx).ReleasedEpoch; epoch > 0 { // Redis may have missed that release
+	if epoch := candidate.From(ctx).ReleasedEpoch; epoch > 0 { // The Lease shows a release, which Redis may have missed.
 		p.released.Set(float64(epoch))
 		return nil
 	}

@@ -17,14 +17,15 @@ import (
 // Redis must not take the webhooks of all replicas out of service.
 //
 // A webhook gets requests only when its Pod is ready, so readiness must not wait for anything that may need a conversion webhook.
-// The cache may, and Runnables start after it: so this is no Runnable. A FenceFloor may too: so it counts only without webhooks.
+// The cache may need one, and Runnables start only after the cache, so readiness is no Runnable. A FenceFloor may need one too, so
+// readiness waits for the floor only in a manager without webhooks.
 type readiness struct {
 	lock        kubelock.Config
 	probeStores func(context.Context) error
 
 	hasWebhooks   atomic.Bool
 	reachedStores atomic.Bool
-	couldLead     atomic.Bool // the FenceFloor has answered as well
+	couldLead     atomic.Bool // The FenceFloor has answered as well.
 }
 
 var errNotShown = errors.New("this replica has not yet shown that it could lead: see its log")

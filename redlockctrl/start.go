@@ -40,13 +40,13 @@ func (m *Manager) Start(ctx context.Context) error {
 	background, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var group sync.WaitGroup
 	defer group.Wait()
-	defer m.Redis.Close() // from here on a manager that still stops cannot release the lease under its work
+	defer m.Redis.Close() // Without Redis, a manager that is still stopping cannot release the lease while its work runs.
 	defer cancel()
 	group.Go(func() { m.ready.run(background) })
 	group.Go(func() { m.events.run(background) })
 	group.Go(func() { m.core.EndCrashedTerm(background) })
 	for _, c := range m.collectors {
-		if err := metrics.Registry.Register(c); err != nil { // several candidates in one process, as in a test
+		if err := metrics.Registry.Register(c); err != nil { // Another candidate in this process may have registered the same metrics.
 			m.GetLogger().Error(err, "The metrics of the election are not served")
 			break
 		}
@@ -68,8 +68,8 @@ func explainLoss(leading context.Context, err error) error {
 	return err
 }
 
-// runUntilLoss runs the manager. That skips its GracefulShutdownTimeout only when its elector gives up, which is long after we know
-// of a loss. So it is left to stop by itself then.
+// runUntilLoss runs the manager, but waits only lossGrace for it after a loss. controller-runtime would wait for the Runnables until its
+// elector gives up, which is long after we know of the loss.
 func (m *Manager) runUntilLoss(ctx, leading context.Context) error {
 	stopped := make(chan error, 1)
 	go func() { stopped <- m.Manager.Start(ctx) }()
@@ -78,7 +78,7 @@ func (m *Manager) runUntilLoss(ctx, leading context.Context) error {
 		return err
 	case <-leading.Done():
 	}
-	if t := candidate.From(leading); t.Cause() != nil { // the manager was stopping in order, and may be releasing the lease
+	if t := candidate.From(leading); t.Cause() != nil { // The manager was stopping in order, and may be releasing the lease.
 		select {
 		case err := <-stopped:
 			return err

@@ -139,7 +139,7 @@ func (s *session) announce() error {
 	alert := s.hasRequest(e) || e.Leaving && !s.announced.Leaving || s.cause != nil && !s.isRunning()
 	members, err := s.membership.Announce(s.ctx, e.encode(), s.cfg.LeaseDuration, alert)
 	s.report(err)
-	s.warner.NoteAttempt(cmp.Or(err, s.electionErr()))
+	s.warner.RecordAttempt(cmp.Or(err, s.electionErr()))
 	if err != nil {
 		return err
 	}

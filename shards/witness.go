@@ -24,7 +24,7 @@ func (s *session) noteTerms(v view) {
 func (s *session) replaceLowTerms(v view) {
 	highest, isComplete := v.highestEpoch()
 	if isComplete {
-		s.warner.NoteEpoch(highest)
+		s.warner.RecordEpoch(highest)
 	}
 	if !isComplete || highest >= s.highestEpoch {
 		s.highestEpoch = max(s.highestEpoch, highest)

@@ -47,7 +47,7 @@ var apiServerMutants = []mutant{
 		"if true { //",
 		"DryRun(ctx, nil,",
 		"DryRun(ctx, s.object,"}},
-	{"one write of a follower deposes the leader", leaderStays, "internal/pair/trial.go", []string{
+	{"one write of a follower deposes the leader", leaderStays, "internal/orlease/trial.go", []string{
 		"f.Trial.Writes >= 2",
 		"f.Trial.Writes >= 1"}},
 }

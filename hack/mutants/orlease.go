@@ -6,16 +6,16 @@ const majorityOfLeader = "resourcelock.TestOrLeaseNeedsItsProofOnAMajorityOfTheL
 // orLeaseMutants break the rules of docs/design/or-lease.md.
 var orLeaseMutants = []mutant{
 	// 1. A term begins with the Lease alone.
-	{"a Lease is taken before its duration", randomFaults, "internal/pair/follower.go", []string{
+	{"a Lease is taken before its duration", randomFaults, "internal/orlease/follower.go", []string{
 		"f.Unchanged >= f.Lease.Duration",
 		"f.Unchanged >= f.Lease.Duration/2"}},
-	{"a new term needs Redis", "test/sim/orlease.TestBadDaysCostWhatTheyCostALease", "internal/pair/follower.go", []string{
+	{"a new term needs Redis", "test/sim/orlease.TestBadDaysCostWhatTheyCostALease", "internal/orlease/follower.go", []string{
 		"case f.IsExpired() && !f.Lease.NeedsRedis:",
 		"case f.IsExpired() && !f.Lease.NeedsRedis && f.Redis != Unknown:"}},
 	{"the epoch on the Lease is no floor", "resourcelock.TestOrLeaseIsSupersededAlsoWithoutRedis", "internal/kubelock/orlease.go", []string{
 		"	attempt.Floor = s.epoch\n",
 		""}},
-	{"a failed read begins the wait again", "test/sim/orlease.TestBadDaysCostWhatTheyCostALease", "internal/pair/follower.go", []string{
+	{"a failed read begins the wait again", "test/sim/orlease.TestBadDaysCostWhatTheyCostALease", "internal/orlease/follower.go", []string{
 		"{ f.HasFailed = true }",
 		"{ f.HasFailed, f.Unchanged = true, 0 }"}},
 
@@ -23,7 +23,7 @@ var orLeaseMutants = []mutant{
 	{"a marked Lease states the LeaseDuration", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/kubelease/format.go", []string{
 		"cmp.Or(claim.Stated, claim.LeaseDuration)",
 		"min(cmp.Or(claim.Stated, claim.LeaseDuration), claim.LeaseDuration)"}},
-	{"a leader lives on Redis for any time", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/pair/leader.go", []string{
+	{"a leader lives on Redis for any time", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/orlease/leader.go", []string{
 		"min(v.Mark, v.Copy)",
 		"v.Copy"}},
 	{"a copy is renewed on any server", "resourcelock.TestOrLeaseLivesOnNoOtherServerThanTheMarkedOne", "redlock/hook.go", []string{
@@ -32,20 +32,20 @@ var orLeaseMutants = []mutant{
 
 	// 3. The mark is given up first, and only while the API server answers.
 	{"a leader counts on its mark until the removal is confirmed", "resourcelock.TestOrLeaseGivesUpItsMarkBeforeItRemovesIt", "internal/kubelock/orlease_renew.go", []string{
-		"	t.setMark(t.nextMark(apiHasAnswered))\n	if t.lease.marked != pair.NoCopy {",
-		"	next := t.nextMark(apiHasAnswered)\n	if next != pair.NoCopy {\n		t.setMark(next)",
+		"	t.setMark(t.nextMark(apiHasAnswered))\n	if t.lease.marked != orlease.NoCopy {",
+		"	next := t.nextMark(apiHasAnswered)\n	if next != orlease.NoCopy {\n		t.setMark(next)",
 		"	case kubelease.EndsTerm(err):",
-		"	case err == nil && claim.Mark == nil:\n		t.lease.validUntil = sent.Add(claim.LeaseDuration)\n		t.setMark(pair.NoCopy)\n	case kubelease.EndsTerm(err):"}},
-	{"a silent Redis is given up without the API server", "test/sim/orlease.TestLeaderStays", "internal/pair/leader.go", []string{
+		"	case err == nil && claim.Mark == nil:\n		t.lease.validUntil = sent.Add(claim.LeaseDuration)\n		t.setMark(orlease.NoCopy)\n	case kubelease.EndsTerm(err):"}},
+	{"a silent Redis is given up without the API server", "test/sim/orlease.TestLeaderStays", "internal/orlease/leader.go", []string{
 		"l.RedisAnswers || keepsSilentCopy",
 		"l.RedisAnswers || keepsSilentCopy && false"}},
-	{"a silent Redis is never given up", "test/sim/orlease.TestBadDaysCostWhatTheyCostALease", "internal/pair/leader.go", []string{
+	{"a silent Redis is never given up", "test/sim/orlease.TestBadDaysCostWhatTheyCostALease", "internal/orlease/leader.go", []string{
 		" && !l.APIHasAnswered",
 		""}},
 
 	// 4. The proof.
-	{"a marked Lease is taken without a proof", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/pair/follower.go", []string{
-		"case f.IsProven && (",
+	{"a marked Lease is taken without a proof", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/orlease/follower.go", []string{
+		"case f.HasCopyEnded && (",
 		"case ("}},
 	{"any server gives a proof", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/wire/place.go", []string{
 		"case !p.hasServer(r):",
@@ -75,8 +75,8 @@ var orLeaseMutants = []mutant{
 		"if left > 0 and is_proof == '1' then return report(node, left, left, timer) end\n",
 		""}},
 	{"a copy ends the lock delay that it has skipped", "resourcelock.TestOrLeaseLeavesTheLockDelayThatItsCopyHasSkipped", "redlock/hook.go", []string{
-		"r.KeepsTimer = !r.Copy.IsProof",
-		"r.KeepsTimer = false && !r.Copy.IsProof"}},
+		"r.KeepsTimer = !r.Copy.IsVacancyCheck",
+		"r.KeepsTimer = false && !r.Copy.IsVacancyCheck"}},
 	{"a leader of an earlier release needs no proof", "resourcelock.TestOrLeaseNeedsRedisAfterATermThatBeganWithBothStores", "internal/kubelease/format.go", []string{
 		"l.NeedsRedis = note.Epoch != Epoch(object)",
 		"l.NeedsRedis = false"}},

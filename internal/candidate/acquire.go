@@ -15,9 +15,11 @@ import (
 // Attempt describes the term that a driver asks for.
 type Attempt struct {
 	LeaseDuration time.Duration
-	RenewDeadline time.Duration // 0 for the whole validity
-	RenewEvery    time.Duration // 0 if the driver renews
-	FloorTimeout  Timeout       // of Config.FenceFloor; zero for the LeaseDuration
+	RenewDeadline time.Duration // Zero means the whole validity.
+	RenewEvery    time.Duration // Zero means that the driver renews the lease.
+
+	// FloorTimeout bounds a call of Config.FenceFloor. Zero means the LeaseDuration.
+	FloorTimeout Timeout
 
 	// Floor is a number that the epoch must exceed, besides that of Config.FenceFloor.
 	Floor uint64
@@ -28,7 +30,7 @@ type Attempt struct {
 	// HasYielded says that the driver has already left the lease to better candidates: see YieldTime.
 	HasYielded bool
 
-	// Metadata is for a driver that is told what to store. Acquire fills in the times and the advertised value. Without it the lease
+	// Metadata is the record that client-go wants stored. Acquire fills in the times and the advertised value. Without it the lease
 	// has the candidate's own identity and count of transitions.
 	Metadata *Metadata
 }
@@ -45,7 +47,7 @@ func (c *Candidate) Acquire(ctx context.Context, a Attempt) (*Term, error) {
 	if wait := c.HeadStart(); wait > 0 && !a.HasYielded && !backoff.Sleep(ctx, wait) {
 		return nil, ctx.Err()
 	}
-	var since time.Time // the first refusal because of a better rank
+	var since time.Time // The wait counts from the first refusal because of a better rank.
 	for hasYielded, pause := a.HasYielded, time.Millisecond; ; pause = min(2*pause, c.cfg.RetryPeriod/4) {
 		t, better, err := c.attempt(ctx, &a, hasYielded)
 		if err == nil || better == 0 || hasYielded {
@@ -55,7 +57,7 @@ func (c *Candidate) Acquire(ctx context.Context, a Attempt) (*Term, error) {
 			since = time.Now()
 		}
 		left := yieldTime(better, c.cfg.RetryPeriod) - time.Since(since)
-		if hasYielded = left <= pause; !backoff.Sleep(ctx, min(pause, left)) { // an acquisition is not published
+		if hasYielded = left <= pause; !backoff.Sleep(ctx, min(pause, left)) { // Redis announces no acquisition, so this loop polls.
 			return nil, err
 		}
 	}
@@ -76,7 +78,7 @@ func (c *Candidate) attempt(ctx context.Context, a *Attempt, hasYielded bool) (_
 	}
 	request := wire.Request{Rank: t.metadata.score(), HasRank: !c.isJob && !c.isHoldingBack(), HasYielded: hasYielded}
 	result, err := leases.Acquire(ctx, t.Lock, try, request)
-	c.noteAttempt(t, err)
+	c.recordAttempt(t, err)
 	if err != nil {
 		return nil, result.Better, err
 	}
@@ -88,7 +90,7 @@ func (c *Candidate) newTerm(a *Attempt, began time.Time, isCopy bool) *Term {
 	t := &Term{Election: c.Election, candidate: c, leaseDuration: a.LeaseDuration, began: began, published: make(chan Metadata, 1)}
 	t.metadata = *cmp.Or(a.Metadata, &Metadata{HolderIdentity: c.Identity, LeaderTransitions: c.lastTransitions() + 1})
 	t.metadata.LeaseDurationSeconds = int(math.Ceil(a.LeaseDuration.Seconds()))
-	t.metadata.AcquireTime = began.Truncate(time.Second) // as others read it
+	t.metadata.AcquireTime = began.Truncate(time.Second) // Readers get whole seconds, and SameTerm compares the times.
 	t.metadata.Advertised, t.metadata.Rank, t.metadata.Ranked = c.cfg.Advertise, c.Rank(), !c.isJob
 	t.metadata.Instance = c.Instance()
 	t.metadata.IsCopy = isCopy

@@ -39,7 +39,7 @@ type Config struct {
 	CanWork          func(context.Context) error
 	HealthCheck      func(context.Context) error
 	FailureThreshold int
-	RetryPeriod      time.Duration // of the checks, and the unit of all waits for ranks
+	RetryPeriod      time.Duration // The checks run once per RetryPeriod, and the waits for better ranks scale with it.
 	StopTimeout      time.Duration
 	ProofOfDeath     bool
 
@@ -57,22 +57,24 @@ type Metrics interface {
 // Candidate reads the lease and acquires it, with a lock delay. It is safe for concurrent use.
 type Candidate struct {
 	Keys     Keys
-	Election string // namespace/name
+	Election string // Election has the form namespace/name.
 	Identity string
 	Logger   logr.Logger
-	Health   *health.Monitor // nil without a HealthCheck; see StartChecks
-	Metrics  Metrics         // may be set before the first attempt
+	Health   *health.Monitor // Health is nil without a HealthCheck.
+	Metrics  Metrics         // A driver may set Metrics before the first attempt.
 
 	// LeaseName names the Kubernetes Lease that decides the terms, if one does. It may be set before the first read.
 	LeaseName string
 
 	cfg        Config
 	isJob      bool
-	counterKey string   // "" without epochs
-	instance   Instance // unknown without ProofOfDeath
+	counterKey string   // The key is empty if terms have no epochs.
+	instance   Instance // The instance is zero without ProofOfDeath.
 	witness    *redlock.Witness
-	ability    *health.Monitor      // nil without CanWork
-	latest     atomic.Pointer[Term] // whose work has begun
+	ability    *health.Monitor // This monitor runs CanWork, and is nil without that check.
+
+	// latest is the last term whose work has begun.
+	latest atomic.Pointer[Term]
 
 	warnsWithoutEpoch sync.Once
 

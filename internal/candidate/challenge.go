@@ -9,59 +9,63 @@ import (
 
 // challenge is what a follower remembers in order to replace a worse leader. Candidate.mu guards it.
 type challenge struct {
-	leader   Holder    // the term that is worse
-	since    time.Time // since when it has been, at every read; zero if it is not
-	requests int       // since the leader was last no worse
+	// Every read from the time since on has shown that leader ranks below this candidate. Otherwise since is zero.
+	leader Holder
+	since  time.Time
 
-	hasNamedItself bool // as the successor, in its last request
+	// requests counts the requests to step down. An equal or better leader resets the count.
+	requests int
+
+	// hasNamedItself says that the last request has named this candidate as the successor.
+	hasNamedItself bool
 }
 
 const (
-	// unableChecks is for how many RetryPeriods a leader must be the only one that cannot work. Candidates notice the beginning and
-	// the end of a common outage up to two periods apart.
+	// unableChecks is for how many RetryPeriods a leader must be unable to work before a follower that can work asks it to
+	// step down. Candidates notice the beginning and the end of a common outage up to two periods apart.
 	unableChecks = 3
 
-	// maxDoublings bounds the wait of a candidate that has asked for the lease in vain.
+	// maxDoublings bounds the back-offs after requests to step down and after crashes.
 	maxDoublings = 6
 )
 
-// Sighting is what a read of a follower shows.
-type Sighting struct {
+// Observation is what a read of a follower shows.
+type Observation struct {
 	Holder
 	wire.Result
 }
 
-// Contend is Read for a candidate that wants to lead: Sight, and then Challenge.
+// Contend reads the lease for a candidate that wants to lead, and challenges a worse leader.
 func (c *Candidate) Contend(ctx context.Context, leaseDuration time.Duration) (Holder, error) {
-	s, err := c.Sight(ctx, leaseDuration, wire.Request{})
+	s, err := c.Observe(ctx, leaseDuration, wire.Request{})
 	c.Challenge(ctx, s, leaseDuration)
 	return s.Holder, err
 }
 
-// Sight reads the lease, and makes the rank of this candidate known.
-func (c *Candidate) Sight(ctx context.Context, leaseDuration time.Duration, request wire.Request) (Sighting, error) {
+// Observe reads the lease, and registers the rank of this candidate in Redis.
+func (c *Candidate) Observe(ctx context.Context, leaseDuration time.Duration, request wire.Request) (Observation, error) {
 	request.Rank, request.HasRank, request.Identity = c.Rank().score(), true, c.Identity
 	return c.read(ctx, leaseDuration, request)
 }
 
 // Challenge asks a leader that has been worse for a while to step down. Call it after each read.
-func (c *Candidate) Challenge(ctx context.Context, s Sighting, leaseDuration time.Duration) {
+func (c *Candidate) Challenge(ctx context.Context, s Observation, leaseDuration time.Duration) {
 	own, h := c.Rank(), s.Holder
 	isBetter := h.Held() && h.HolderIdentity != UnknownHolder && !c.IsOwn(h) && own.score() > h.Rank.score() &&
-		(own.Unable || c.ability.Passing()) // not one that is just losing its ability
+		(own.Unable || c.ability.Passing()) // A candidate whose CanWork has begun to fail does not ask.
 	wait := leaseDuration
 	if h.Unable && !own.Unable {
 		wait = unableChecks * c.cfg.RetryPeriod
 	} else if c.isHoldingBack() {
 		isBetter = false
 	}
-	wait += time.Duration(s.Better) * 2 * c.cfg.RetryPeriod // the best follower asks first
+	wait += time.Duration(s.Better) * 2 * c.cfg.RetryPeriod // The best follower asks first.
 	if c.isChallengeDue(h, isBetter, wait) && !s.Requested {
 		c.askToStepDown(ctx, h)
 	}
 }
 
-// isChallengeDue notes a read, and reports whether this candidate has been better than h for wait. Each request doubles the wait, so
+// isChallengeDue records a read, and reports whether this candidate has been better than h for wait. Each request doubles the wait, so
 // that a candidate that cannot take over does not keep ending terms.
 func (c *Candidate) isChallengeDue(h Holder, isBetter bool, wait time.Duration) bool {
 	c.mu.Lock()
@@ -70,7 +74,7 @@ func (c *Candidate) isChallengeDue(h Holder, isBetter bool, wait time.Duration) 
 	switch {
 	case !isBetter:
 		ch.since = time.Time{}
-		if h.Held() { // its requests have had their effect
+		if h.Held() { // The leader is at least as good as this candidate.
 			ch.requests = 0
 		}
 		return false
@@ -83,7 +87,7 @@ func (c *Candidate) isChallengeDue(h Holder, isBetter bool, wait time.Duration) 
 // askToStepDown asks h to release the lease. After a failure the next read asks again.
 func (c *Candidate) askToStepDown(ctx context.Context, h Holder) {
 	successor := ""
-	if !h.Ranked { // its release would drop the ranks from the record
+	if !h.Ranked { // A leader of an earlier format drops the ranks from Redis when it releases.
 		successor = c.Identity
 	}
 	err := c.cfg.Manager.RequestHandover(ctx, c.Keys.Lease, successor)

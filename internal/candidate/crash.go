@@ -7,31 +7,33 @@ import (
 	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
-// A leader publishes its Instance with its term. A candidate that follows that Instance has a proof of death, and releases the term
-// in the place of its holder. The election then goes on as after any release.
+// A leader publishes its Instance with its term. A later instance of the same container knows that this leader is dead, and releases
+// the term for it. The election then goes on as after any release.
 //
-// The crash may be the fault of this container, so the candidate then holds back for a while. It leaves a free lease to others for a
-// moment, and its priority does not count. Its next term publishes the number of crashes, so that the while grows with each.
+// The crash may be the fault of this container, so the candidate then holds back: it leaves a free lease to others for a moment, and
+// its priority does not count. Each consecutive crash doubles the time for which it holds back.
 
 // crashes is what a candidate knows of its earlier instances. Candidate.mu guards it.
 type crashes struct {
 	inARow         int
 	holdsBackUntil time.Time
-	hasLooked      bool // for a term of theirs in Redis, and found none
+
+	// hasSearched says that Redis was found to have no term of an earlier instance any more.
+	hasSearched bool
 }
 
 const (
 	// holdBackFactor is for how many LeaseDurations a candidate holds back after one crash: five minutes by default.
 	holdBackFactor = 20
 
-	// soundTerm is the length of a term after which the count of crashes begins again.
-	soundTerm = time.Hour
+	// stableTerm is the length of a term after which the count of crashes begins again.
+	stableTerm = time.Hour
 )
 
-// afterCrash returns the crashes in a row when a term has ended with one, and for how long to hold back.
+// afterCrash takes a term that has ended with a crash. It returns the number of consecutive crashes, and for how long to hold back.
 func afterCrash(dead Metadata, now time.Time) (inARow int, holdBack time.Duration) {
 	inARow = 1
-	if now.Sub(dead.AcquireTime) < soundTerm {
+	if now.Sub(dead.AcquireTime) < stableTerm {
 		inARow += min(max(dead.Instance.Crashes, 0), maxDoublings)
 	}
 	return inARow, holdBackFactor * min(dead.LeaseDuration(), time.Hour) << (inARow - 1)
@@ -49,8 +51,8 @@ func (c *Candidate) Instance() Instance {
 // HasProofAgainst reports whether the holder of a term is dead for certain.
 func (c *Candidate) HasProofAgainst(term Metadata) bool { return c.instance.follows(term.Instance) }
 
-// NoteCrash notes that this candidate has ended such a term, in one of the stores.
-func (c *Candidate) NoteCrash(dead Metadata) {
+// RecordCrash records that this candidate has ended the term of a crashed instance. Only the first call counts.
+func (c *Candidate) RecordCrash(dead Metadata) {
 	inARow, holdBack := afterCrash(dead, time.Now())
 	c.mu.Lock()
 	isNew := c.crashes.inARow == 0
@@ -70,8 +72,8 @@ func (c *Candidate) isHoldingBack() bool {
 	return time.Now().Before(c.crashes.holdsBackUntil)
 }
 
-// HeadStart returns for how long this candidate leaves a free lease to all others because of a crash, or 0. Those that hear of a
-// release need only a small part of that.
+// HeadStart returns for how long this candidate leaves a free lease to all others because of a crash, or 0. A follower that
+// Redis tells of the release needs only a small part of that time.
 func (c *Candidate) HeadStart() time.Duration {
 	if !c.isHoldingBack() {
 		return 0
@@ -80,26 +82,26 @@ func (c *Candidate) HeadStart() time.Duration {
 }
 
 // read reads the lease, after it has ended a term of an earlier instance.
-func (c *Candidate) read(ctx context.Context, leaseDuration time.Duration, request wire.Request) (Sighting, error) {
+func (c *Candidate) read(ctx context.Context, leaseDuration time.Duration, request wire.Request) (Observation, error) {
 	if err := c.EndCrashedTerm(ctx, leaseDuration, request.IsSecondary); err != nil {
-		return Sighting{}, err
+		return Observation{}, err
 	}
 	request.HasRank = request.HasRank && !c.isHoldingBack()
 	stored, held, result, err := leases.Read(ctx, c.witness, leaseDuration, request)
 	h, err := decode(stored, held, err)
-	if c.HasProofAgainst(h.Metadata) { // it was not ended, or its acquisition has arrived late
-		c.setHasLooked(false)
+	if c.HasProofAgainst(h.Metadata) { // The release of the crashed term has failed, or its acquisition has arrived late.
+		c.setHasSearched(false)
 	}
-	return Sighting{h, result}, err
+	return Observation{h, result}, err
 }
 
-// EndCrashedTerm looks once for a term of an earlier instance, and ends it. It tells no rank: others would wait for that of a candidate
-// that is about to hold back.
+// EndCrashedTerm looks once for a term of an earlier instance, and ends it. It does not register a rank in Redis, because others
+// would then wait for a candidate that is about to hold back.
 func (c *Candidate) EndCrashedTerm(ctx context.Context, leaseDuration time.Duration, isSecondary bool) error {
 	c.mu.Lock()
-	hasLooked := c.crashes.hasLooked
+	hasSearched := c.crashes.hasSearched
 	c.mu.Unlock()
-	if hasLooked || c.instance.ID == "" {
+	if hasSearched || c.instance.ID == "" {
 		return nil
 	}
 	request := wire.Request{IsSecondary: isSecondary}
@@ -109,19 +111,19 @@ func (c *Candidate) EndCrashedTerm(ctx context.Context, leaseDuration time.Durat
 		return err
 	}
 	if c.HasProofAgainst(h.Metadata) {
-		c.NoteCrash(h.Metadata)
-		request.KeepsTimer = h.IsCopy // a copy may have taken the place of a lock delay that protects another term
+		c.RecordCrash(h.Metadata)
+		request.KeepsTimer = h.IsCopy // A copy may have taken the place of a lock delay that protects another term.
 		if err := leases.ReleaseFor(ctx, c.witness, leaseDuration, request, stored); err != nil {
 			c.Logger.V(1).Info("The term of the crashed leader could not be ended in Redis", "reason", err.Error())
 			return nil
 		}
 	}
-	c.setHasLooked(true)
+	c.setHasSearched(true)
 	return nil
 }
 
-func (c *Candidate) setHasLooked(hasLooked bool) {
+func (c *Candidate) setHasSearched(hasSearched bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.crashes.hasLooked = hasLooked
+	c.crashes.hasSearched = hasSearched
 }

@@ -27,7 +27,7 @@ func DefaultDurations(lease, renewDeadline, retryPeriod *time.Duration) {
 		*renewDeadline = *lease * 2 / 3
 	}
 	*renewDeadline = cmp.Or(*renewDeadline, DefaultRenewDeadline)
-	if short || *renewDeadline <= DefaultRetryPeriod*6/5 { // client-go demands 1.2 RetryPeriods
+	if short || *renewDeadline <= DefaultRetryPeriod*6/5 { // client-go needs a RenewDeadline above 1.2 RetryPeriods.
 		*retryPeriod = cmp.Or(*retryPeriod, *renewDeadline/5)
 	}
 	*retryPeriod = cmp.Or(*retryPeriod, DefaultRetryPeriod)
@@ -40,15 +40,15 @@ func ProportionalRetryPeriod(lease time.Duration) time.Duration { return lease *
 func DefaultIdentity() string {
 	var b [16]byte
 	rand.Read(b[:])
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80 // version 4, RFC 9562
+	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80 // These bits make a UUID of version 4 (RFC 9562).
 	return onThisHost(fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]))
 }
 
-// DefaultJobIdentity is the shorter form that jobs and redlock run have released: the host, and eight random letters.
+// DefaultJobIdentity returns the identity of jobs and of redlock run: the host, and eight random letters.
 func DefaultJobIdentity() string { return onThisHost(strings.ToLower(rand.Text()[:8])) }
 
 // onThisHost returns an identity that a handover to the name of the host matches.
 func onThisHost(random string) string {
-	host, _ := os.Hostname() // without it the identity is still unique
+	host, _ := os.Hostname() // The identity is unique even without a host name.
 	return host + "_" + random
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// The causes with which the context of work ends. Package election exports and explains them.
+// These are the causes with which the context of work ends. Package election exports and explains them.
 var (
 	ErrLost        = fmt.Errorf("leadership lost: %w", redlock.ErrLockLost)
 	ErrSteppedDown = errors.New("leader is stepping down")
@@ -26,7 +26,7 @@ func IsContended(err error) bool {
 	return errors.As(err, &q) && q.Contended()
 }
 
-// IsTaken is IsContended without the lock delay: another process does have the lease.
+// IsTaken reports whether an attempt has failed because another process has the lease. A lock delay does not count.
 func IsTaken(err error) bool { return IsContended(err) && redlock.DelayOf(err) == 0 }
 
 // IsSplit reports whether candidates may have collided, each with a part of the nodes.
@@ -40,7 +40,7 @@ type floorError struct{ error }
 
 func (e floorError) Unwrap() error { return e.error }
 
-// IsOfFenceFloor reports whether an attempt has failed because Config.FenceFloor has.
+// IsOfFenceFloor reports whether an attempt has failed because of an error of Config.FenceFloor.
 func IsOfFenceFloor(err error) bool { return errors.As(err, new(floorError)) }
 
 // IsForbidden reports whether the Redis user lacks a right.

@@ -10,11 +10,14 @@ import (
 
 // Instance is one start of a container by the kubelet. The zero Instance is unknown.
 type Instance struct {
-	Pod       string `json:"pod"` // its UID: a Pod that was deleted by force may still run when another one has its name
+	// Pod is the UID. The name would not do, because a Pod that was deleted by force may still run when a new Pod has its name.
+	Pod string `json:"pod"`
+
 	Container string `json:"container"`
 	ID        string `json:"id"`
 
-	Crashes int `json:"crashes,omitempty"` // of earlier instances while they led, in a row
+	// Crashes counts the earlier instances in a row that have crashed while they led.
+	Crashes int `json:"crashes,omitempty"`
 }
 
 // follows reports whether i is another instance of the same container. The kubelet starts one only after the last has ended, so a
@@ -34,7 +37,7 @@ func ParseInstance(mountInfo string) (found Instance) {
 		if len(fields) < 5 {
 			continue
 		}
-		match := terminationLog.FindStringSubmatch(fields[3]) // the source of the mount, within its file system
+		match := terminationLog.FindStringSubmatch(fields[3]) // This field is the source path of the mount.
 		if match == nil {
 			continue
 		}
@@ -49,6 +52,6 @@ func ParseInstance(mountInfo string) (found Instance) {
 
 // MountInfo returns the mounts of the process that has this Manager. Tests replace it, because they run many processes in one.
 var MountInfo = func(*redlock.Manager) string {
-	text, _ := os.ReadFile("/proc/self/mountinfo") // without it there is no proof
+	text, _ := os.ReadFile("/proc/self/mountinfo") // A process that cannot read the file has no proof of death.
 	return string(text)
 }

@@ -15,15 +15,15 @@ import (
 // count there, and their documented Redis user may not write Epoch. The lock delay remembers the last epoch of either, so each
 // continues where the other has stopped. Whoever reads or raises the counter by hand uses both.
 type Keys struct {
-	Lease   string // {namespace/name}:lease
-	Epoch   string // {namespace/name}:epoch, the counter; never deleted
-	Fence   string // {namespace/name}:fence, the counter of a job in Go
-	LastRun string // {namespace/name}:last-run, of a job
+	Lease   string
+	Epoch   string // Elections count their epochs here. Nobody deletes this key.
+	Fence   string // Jobs in Go count their epochs here.
+	LastRun string
 
 	// Control has the requests to a job in Go. Its lock has the channel of the lease, so a release wakes the job's replicas.
-	Control      string // {namespace/name}:control
-	ControlLock  string // {namespace/name}
-	ControlFence string // {namespace/name}:control-fence, the counter of that lock
+	Control      string
+	ControlLock  string
+	ControlFence string // ControlLock counts its fencing tokens here.
 }
 
 // NewKeys returns the keys of namespace/name. The namespace may be empty. An error begins with the name of a field.
@@ -40,7 +40,7 @@ func NewKeys(namespace, name string) (Keys, error) {
 	return KeysOf(namespace, name), nil
 }
 
-// KeysOf is NewKeys for any names.
+// KeysOf returns the keys without checking the names.
 func KeysOf(namespace, name string) Keys {
 	tag := "{" + namespace + "/" + name + "}"
 	return Keys{

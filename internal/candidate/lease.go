@@ -10,7 +10,7 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Lease is what a term lasts by: a lease in Redis, or what a driver makes of two stores. The methods are those of redlock.Lock.
+// Lease decides how long a term lasts. It is a lease in Redis, alone or with a Kubernetes Lease. The methods are those of redlock.Lock.
 type Lease interface {
 	Held() bool
 	ValidUntil() time.Time
@@ -24,7 +24,7 @@ type Lease interface {
 	SetMetadata(ctx context.Context, metadata string) error
 	Supersede(ctx context.Context, epoch uint64) error
 
-	// Release is Unlock, with what the history says of the term.
+	// Release unlocks the lease, and writes into the history how the term has ended.
 	Release(ctx context.Context, reason redlock.EndReason, ending wire.Ending) error
 }
 

@@ -15,17 +15,19 @@ import (
 type Metadata struct {
 	HolderIdentity       string    `json:"holderIdentity"`
 	LeaseDurationSeconds int       `json:"leaseDurationSeconds"`
-	AcquireTime          time.Time `json:"acquireTime"` // in whole seconds
+	AcquireTime          time.Time `json:"acquireTime"` // The time has whole seconds.
 	LeaderTransitions    int       `json:"leaderTransitions"`
 	Strategy             string    `json:"strategy,omitempty"`
 	PreferredHolder      string    `json:"preferredHolder,omitempty"`
 	Advertised           string    `json:"advertised,omitempty"`
 
 	Rank
-	Ranked bool `json:"ranked,omitempty"` // its process knows of ranks; those of earlier formats have the zero Rank
 
-	Instance Instance `json:"instance,omitzero"` // only with a proof of death: see crash.go
-	IsCopy   bool     `json:"copy,omitempty"`    // another store has decided the term
+	// Ranked says that the holder takes part in ranking. Jobs in Go do not, and neither do processes of earlier formats.
+	Ranked bool `json:"ranked,omitempty"`
+
+	Instance Instance `json:"instance,omitzero"` // Only a holder with ProofOfDeath stores its instance.
+	IsCopy   bool     `json:"copy,omitempty"`    // A Kubernetes Lease has decided the term.
 }
 
 // LeaseDuration returns the TTL of the lease after a renewal, rounded up to seconds. It is 0 for an UnknownHolder.
@@ -37,7 +39,7 @@ func (m Metadata) encode() string {
 	m.AcquireTime = m.AcquireTime.UTC()
 	text, err := json.Marshal(m)
 	if err != nil {
-		panic(err) // strings, numbers and times can always be encoded
+		panic(err) // Strings, numbers and times can always be encoded.
 	}
 	return string(text)
 }
@@ -46,7 +48,7 @@ func (m Metadata) encode() string {
 type Holder struct {
 	Metadata
 	Epoch uint64
-	TTL   time.Duration // that remains
+	TTL   time.Duration // The lease expires after this time unless it is renewed.
 }
 
 // UnknownHolder is the identity of a holder without Metadata, such as a plain redlock.Lock with the same key.
@@ -57,7 +59,7 @@ func newHolder(m Metadata, epoch uint64, ttl time.Duration) Holder {
 	return Holder{Metadata: m, Epoch: epoch, TTL: ttl}
 }
 
-// decode takes the results of redlock.Manager.Holder.
+// decode turns the results of redlock.Manager.Holder into a Holder.
 func decode(h redlock.Holder, held bool, err error) (Holder, error) {
 	if !held {
 		return Holder{}, err
@@ -91,8 +93,8 @@ func transitions(epoch uint64, counted int) int {
 }
 
 const (
-	maxAdvertised = 4 << 10 // bytes
-	maxNumbers    = 256     // the room in the metadata for durations, times, counts and the rank
+	maxAdvertised = 4 << 10
+	maxNumbers    = 256 // The metadata needs up to this many bytes for durations, times, counts and the rank.
 )
 
 // CheckAdvertised returns an error that begins with field if value cannot be advertised.

@@ -12,11 +12,14 @@ import (
 
 // observations are what a candidate remembers of the election. Candidate.mu guards them.
 type observations struct {
-	holder      Holder // of the latest term, also after its end
-	transitions int    // of that term, or by the counter; -1 before the first
+	// holder is the last observed term, even after that term has ended.
+	holder Holder
 
-	// uncertainSince is the AcquireTime of the first attempt whose result is unknown, and uncertainUntil the time when the lease of
-	// the last one has expired.
+	// transitions is the last known LeaderTransitions, or -1 if no term is known.
+	transitions int
+
+	// An attempt whose reply was lost may have acquired the lease. uncertainSince is the AcquireTime of the first such attempt, and
+	// uncertainUntil is when the lease of the last such attempt would expire.
 	uncertainSince, uncertainUntil time.Time
 }
 
@@ -31,11 +34,11 @@ func (c *Candidate) Read(ctx context.Context, leaseDuration time.Duration) (Hold
 	return s.Holder, err
 }
 
-// NoteTerm tells c of a term that it has not observed, and whose epoch is atMost or lower, so that it notices if Redis forgets it.
-func (c *Candidate) NoteTerm(atMost uint64) { c.witness.NoteLease(atMost) }
+// RecordTerm records that there has been a term whose epoch is atMost or lower. c then notices if Redis has forgotten that term.
+func (c *Candidate) RecordTerm(atMost uint64) { c.witness.NoteLease(atMost) }
 
-// Observe notes that h leads, which may be this candidate. It reports whether the term is a new one.
-func (c *Candidate) Observe(h Holder) (isNew bool) {
+// RecordLeader records that h leads, which may be this candidate. It reports whether the term is a new one.
+func (c *Candidate) RecordLeader(h Holder) (isNew bool) {
 	c.mu.Lock()
 	before := c.observed.holder
 	c.observed.holder, c.observed.transitions = h, h.LeaderTransitions
@@ -67,7 +70,7 @@ func (c *Candidate) ReadTransitions(ctx context.Context) (int, error) {
 	return c.observed.transitions, err
 }
 
-func (c *Candidate) noteAttempt(t *Term, err error) {
+func (c *Candidate) recordAttempt(t *Term, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	o := &c.observed
@@ -108,7 +111,7 @@ func (c *Candidate) Subscribe(wake func()) hook.Subscription {
 // RetryAfter returns a random time from two thirds of period to all of it, so that candidates that began together drift apart.
 func RetryAfter(period time.Duration) time.Duration { return backoff.Jittered(beforeJitter(period)) }
 
-// beforeJitter leaves room for the half that backoff.Jittered and redlock.Watch add.
+// beforeJitter returns two thirds of period, because backoff.Jittered and redlock.Watch add up to 50%.
 func beforeJitter(period time.Duration) time.Duration { return max(period*2/3, 1) }
 
 // Follow calls read whenever the lease may have changed: at least once per leaseDuration while somebody leads, and once per
@@ -121,7 +124,7 @@ func Follow(ctx context.Context, w *redlock.Watch, leaseDuration, retryPeriod ti
 			wait = RetryAfter(retryPeriod)
 		case h.Held():
 			wait, whileVacant = min(h.TTL, leaseDuration), 0
-		default: // an acquisition is not published, and mostly follows the release at once
+		default: // Redis announces no acquisition. The next one usually comes at once, so the first polls are quick.
 			whileVacant = min(2*whileVacant+5*time.Millisecond, retryPeriod)
 			wait = whileVacant
 		}

@@ -12,13 +12,13 @@ import (
 // Rank orders candidates: those that can work come first, and then the higher priority.
 type Rank struct {
 	Priority int  `json:"priority,omitempty"`
-	Unable   bool `json:"unable,omitempty"` // Config.CanWork fails
+	Unable   bool `json:"unable,omitempty"` // Config.CanWork fails.
 
-	// Pinned says that the leader was named as a successor. No priority is higher then.
+	// Pinned says that the leader was named as a successor. It then counts as having the highest priority.
 	Pinned bool `json:"pinned,omitempty"`
 }
 
-// score returns r as a number, which Lua holds exactly.
+// score returns r as a number that is small enough for the floating-point numbers of Lua.
 func (r Rank) score() int64 {
 	score := int64(r.Priority)
 	if r.Pinned {
@@ -50,16 +50,16 @@ func yieldTime(better int, period time.Duration) time.Duration {
 	return period + time.Duration(better-1)*period/2
 }
 
-// YieldTime is yieldTime by what s shows, for a driver that takes another store first.
-func (c *Candidate) YieldTime(s Sighting) time.Duration {
+// YieldTime returns for how long to leave a free Kubernetes Lease to the better candidates that s shows.
+func (c *Candidate) YieldTime(s Observation) time.Duration {
 	if s.Better == 0 {
 		return 0
 	}
 	return yieldTime(s.Better, c.cfg.RetryPeriod)
 }
 
-// RankCheckPeriod returns after how long a follower of h should read the lease again, because one of their ranks may change or
-// this one is better. Among equals that never is.
+// RankCheckPeriod returns after how long a follower of h should read the lease again to compare ranks. It needs such periodic reads
+// only if it ranks above the leader, or if one of the two cannot work.
 func (c *Candidate) RankCheckPeriod(h Holder) time.Duration {
 	if own := c.Rank(); own.Unable || h.Unable || own.score() > h.Rank.score() {
 		return c.cfg.RetryPeriod
@@ -67,8 +67,8 @@ func (c *Candidate) RankCheckPeriod(h Holder) time.Duration {
 	return redlock.MaxExpiry
 }
 
-// followAbility stores the rank of t in its lease whenever it changes, until ctx ends.
-func (t *Term) followAbility(ctx context.Context) {
+// publishRank stores the rank of t in its lease whenever it changes, until ctx ends.
+func (t *Term) publishRank(ctx context.Context) {
 	c, stored, isUncertain := t.candidate, t.metadata.Rank, false
 	for ctx.Err() == nil {
 		recovered, unhealthy := c.ability.Recovered(), c.ability.Unhealthy()

@@ -10,7 +10,7 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// This file is for a driver whose terms another store decides. Redis then has only a copy of each term.
+// This file is for OrLease, where a Kubernetes Lease decides the terms. Redis then has only a copy of each term.
 
 // HasEpochs reports whether the terms of this candidate have an epoch.
 func (c *Candidate) HasEpochs() bool { return c.counterKey != "" }
@@ -31,14 +31,14 @@ func (c *Candidate) NextEpoch(ctx context.Context, a Attempt) (uint64, error) {
 	}
 }
 
-// NewTerm returns a term that the other store has decided. The caller must set its Lease.
+// NewTerm returns a term that the Kubernetes Lease has decided. The caller must set its Lease.
 func (c *Candidate) NewTerm(a Attempt, epoch uint64, began time.Time, wasReserved bool) *Term {
 	t := c.newTerm(&a, began, true)
 	t.Epoch, t.pinned = epoch, c.endChallenge(wasReserved)
 	return t
 }
 
-// Secondary returns the Request of such a driver. place may be nil.
+// Secondary returns the Request that tells Redis that it does not decide this election. place may be nil.
 func (c *Candidate) Secondary(place *wire.Place) wire.Request {
 	return wire.Request{IsSecondary: true, LeaseName: c.LeaseName, Place: place}
 }
@@ -46,7 +46,7 @@ func (c *Candidate) Secondary(place *wire.Place) wire.Request {
 // Copy is a term in Redis.
 type Copy struct{ InRedis }
 
-// Locate returns where a follower can prove the end of c, or why it could not.
+// Locate returns where a follower can check that c has ended, or why it could not.
 func (c *Copy) Locate() (wire.Place, error) { return leases.Locate(c.Lock) }
 
 // FirstMetadata returns the metadata with which t has begun, as Redis stores it.
@@ -54,22 +54,22 @@ func (t *Term) FirstMetadata() string { return t.metadata.encode() }
 
 // Copy stores t in Redis, with this metadata. If IsContended is true of the error, Redis has another term.
 func (t *Term) Copy(ctx context.Context, metadata string) (*Copy, error) {
-	if err := t.candidate.EndCrashedTerm(ctx, t.leaseDuration, true); err != nil { // Redis may have been away when this term began
+	if err := t.candidate.EndCrashedTerm(ctx, t.leaseDuration, true); err != nil { // Redis may have been away when this term began.
 		return nil, err
 	}
 	request := t.candidate.Secondary(nil)
-	request.Rank, request.HasRank, request.Copy = t.rank().score(), true, &wire.Copy{Epoch: t.Epoch, Began: t.began}
+	request.Rank, request.HasRank, request.Copy = t.rank().score(), true, &wire.CopyRequest{Epoch: t.Epoch, Began: t.began}
 	return t.candidate.copy(ctx, t.leaseDuration, metadata, request)
 }
 
-// Prove acquires the lease in Redis and releases it. No earlier term lives on the nodes that have counted any more.
-func (c *Candidate) Prove(ctx context.Context, ttl time.Duration, request wire.Request) error {
-	request.Copy = &wire.Copy{Began: time.Now(), IsProof: true}
-	proof, err := c.copy(ctx, ttl, "", request)
+// CheckVacancy acquires the lease in Redis and releases it. Success shows that the copy of the last leader has ended.
+func (c *Candidate) CheckVacancy(ctx context.Context, ttl time.Duration, request wire.Request) error {
+	request.Copy = &wire.CopyRequest{Began: time.Now(), IsVacancyCheck: true}
+	check, err := c.copy(ctx, ttl, "", request)
 	if err != nil {
 		return err
 	}
-	_ = proof.Release(ctx, redlock.EndReleased, wire.Ending{Effect: wire.DropEntry}) // it is repeated in the background
+	_ = check.Release(ctx, redlock.EndReleased, wire.Ending{Effect: wire.DropEntry}) // The Manager repeats a failed release.
 	return nil
 }
 

@@ -12,7 +12,7 @@ import (
 func (t *Term) Stop(cause error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if errors.Is(cause, ErrSteppedDown) && !errors.Is(cause, ErrStopping) { // ErrStopping may wrap the cause of an outer election
+	if errors.Is(cause, ErrSteppedDown) && !errors.Is(cause, ErrStopping) { // ErrStopping may wrap the cause of an outer election.
 		t.steppedDown = true
 	}
 	t.cancelWork(cause)
@@ -34,7 +34,7 @@ func (t *Term) Cause() error {
 	return context.Cause(t.work)
 }
 
-// MarkReturned notes that the work has returned.
+// MarkReturned records that the work has returned.
 func (t *Term) MarkReturned() { t.markReturned() }
 
 // Returned returns a context that ends when the work has returned.

@@ -15,36 +15,38 @@ import (
 // The Term of a context may have only an Epoch: see WithEpoch.
 type Term struct {
 	Epoch    uint64
-	Election string        // namespace/name
-	Lease    Lease         // used for this term only
-	Lock     *redlock.Lock // its lease in Redis; nil if another store has decided the term
+	Election string // Election has the form namespace/name.
+	Lease    Lease
+	Lock     *redlock.Lock // Lock is nil if a Kubernetes Lease has decided the term.
 
-	// ReleasedEpoch is the epoch of the term before, if another store shows that it was released.
+	// ReleasedEpoch is the epoch of the term before, if the Kubernetes Lease shows that it was released.
 	ReleasedEpoch uint64
 
-	candidate     *Candidate
-	metadata      Metadata      // of the acquisition
-	published     chan Metadata // has the latest one, except while it is being replaced
+	candidate *Candidate
+
+	// metadata is what the acquisition has stored. The channel published holds the current metadata, and publish takes it out as a lock.
+	metadata      Metadata
+	published     chan Metadata
 	pinned        bool
 	leaseDuration time.Duration
 	began         time.Time
 
-	// Set by Begin.
-	work          context.Context // ends when the work is told to stop
-	cancelWork    context.CancelCauseFunc
-	returned      context.Context // ends when the work has returned
-	markReturned  context.CancelFunc
-	unhealthy     context.Context // ends when the health check has failed too often
-	stopFollowing func()          // ends followAbility; nil without it
+	// Begin sets these fields.
+	work           context.Context // This context ends when the work is told to stop.
+	cancelWork     context.CancelCauseFunc
+	returned       context.Context // This context ends when the work has returned.
+	markReturned   context.CancelFunc
+	unhealthy      context.Context // This context ends when the health check has failed too often.
+	stopPublishing func()          // The function is nil unless publishRank runs.
 
 	mu          sync.Mutex
-	renewalErr  error       // of the last renewal, unless that was cancelled
-	steppedDown bool        // also if the work had been told to stop for another reason before
-	wasUnable   bool        // when the work was told to stop
-	toldAt      time.Time   // when the work was told to stop
-	overdue     *time.Timer // logs work that does not return
+	renewalErr  error       // The last renewal has failed with this error. A cancellation does not count.
+	steppedDown bool        // A step-down counts even if the work had been told to stop before.
+	wasUnable   bool        // CanWork was failing when the work was told to stop.
+	toldAt      time.Time   // The work was told to stop at this time.
+	overdue     *time.Timer // The timer logs work that does not return.
 	endedAt     time.Time
-	ending      wire.Ending // for the history
+	ending      wire.Ending // The release writes the ending into the history.
 }
 
 // Held reports whether the lease is valid now. t may be nil.
@@ -60,22 +62,22 @@ func (t *Term) Holder() Holder {
 // LeaseDuration returns the TTL of the lease.
 func (t *Term) LeaseDuration() time.Duration { return t.leaseDuration }
 
-// Begin notes that the work begins, and returns its context. That has t and the values of parent, and only Stop ends it.
+// Begin records that the work begins, and returns its context. The context has t and the values of parent, and only Stop ends it.
 func (t *Term) Begin(parent context.Context) context.Context {
 	t.work, t.cancelWork = context.WithCancelCause(With(context.WithoutCancel(parent), t))
 	t.returned, t.markReturned = context.WithCancel(context.Background())
 	t.unhealthy = t.candidate.Health.Unhealthy()
 	if t.candidate.ability != nil || t.pinned {
 		held, cancel := t.Lease.Context(context.Background())
-		t.stopFollowing = cancel
-		go t.followAbility(held)
+		t.stopPublishing = cancel
+		go t.publishRank(held)
 	}
 	t.candidate.latest.Store(t)
 	return t.work
 }
 
-// NoteRenewal takes the result of a renewal by the driver, so that End can tell whether it has given up.
-func (t *Term) NoteRenewal(err error) {
+// RecordRenewal takes the result of a renewal by the driver, so that End can tell whether the driver has given up.
+func (t *Term) RecordRenewal(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.renewalErr = err; errors.Is(err, context.Canceled) {
@@ -148,7 +150,7 @@ func (t *Term) AwaitStopCause(ctx context.Context) error {
 	case <-t.Lease.Lost():
 	case <-t.unhealthy.Done():
 	case <-t.Lease.ReleaseRequested():
-	case <-t.work.Done(): // somebody has called Stop
+	case <-t.work.Done(): // Somebody has called Stop.
 		return context.Cause(t.work)
 	case <-ctx.Done():
 		return fmt.Errorf("%w: %w", ErrStopping, context.Cause(ctx))
@@ -168,10 +170,10 @@ func (t *Term) SteppedDown() bool {
 	}
 }
 
-// End notes that this candidate no longer leads. It reports whether the lease was lost.
+// End records that this candidate no longer leads. It reports whether the lease was lost.
 func (t *Term) End() (lost bool) {
-	if t.stopFollowing != nil {
-		t.stopFollowing()
+	if t.stopPublishing != nil {
+		t.stopPublishing()
 	}
 	t.mu.Lock()
 	t.endedAt = time.Now()
@@ -187,7 +189,7 @@ func (t *Term) End() (lost bool) {
 	case metrics == nil:
 	case lost:
 		metrics.CountLoss(reasonForLoss(err))
-	case unrenewed: // the driver has given up first
+	case unrenewed: // The driver has given up before the lease expired.
 		metrics.CountLoss(redlock.LossUnreachable)
 	}
 	return lost
@@ -209,7 +211,7 @@ func (t *Term) LeaveToExpire() { t.Lease.StopRenewing() }
 // SetResult says what the history shows for this term instead of a reason: see wire.Ending.
 func (t *Term) SetResult(result string) { t.setEnding(wire.Ending{Result: result}) }
 
-// SetEffect says what the release does to the history instead. It replaces an earlier SetResult, and a later one replaces it.
+// SetEffect says what the release does to the history. Of SetEffect and SetResult, the last call counts.
 func (t *Term) SetEffect(effect wire.Effect) { t.setEnding(wire.Ending{Effect: effect}) }
 
 func (t *Term) setEnding(e wire.Ending) {

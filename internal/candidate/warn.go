@@ -16,7 +16,7 @@ type Warner struct {
 	election      slog.Attr
 	leaseDuration time.Duration
 
-	failingSince time.Time // It is zero unless the last attempt has failed.
+	failingSince time.Time // The time is zero unless the last attempt has failed.
 	lastEpoch    uint64
 }
 
@@ -28,8 +28,8 @@ func NewWarner(given logr.Logger, election slog.Attr, leaseDuration time.Duratio
 	return &Warner{election: election, leaseDuration: leaseDuration}
 }
 
-// NoteAttempt takes the result of a request to Redis. It warns of a refusal at once, and of other errors after a LeaseDuration.
-func (w *Warner) NoteAttempt(err error) {
+// RecordAttempt takes the result of a request to Redis. It warns of a refusal at once, and of other errors after a LeaseDuration.
+func (w *Warner) RecordAttempt(err error) {
 	if w == nil {
 		return
 	}
@@ -59,8 +59,8 @@ func warningFor(err error, failingFor, leaseDuration time.Duration) string {
 	}
 }
 
-// NoteEpoch takes the latest epoch that was observed, and warns if it is lower than the one before.
-func (w *Warner) NoteEpoch(epoch uint64) {
+// RecordEpoch takes the latest epoch that was observed, and warns if it is lower than the one before.
+func (w *Warner) RecordEpoch(epoch uint64) {
 	if w == nil || epoch == 0 {
 		return
 	}

@@ -40,17 +40,17 @@ type Monitor struct {
 	history history
 	demand  demand
 	changed chan struct{} // Each change closes and replaces it.
-	lastErr error         // This is the error of the last own request that was not served.
+	lastErr error         // lastErr comes from our last own request that was not served.
 
 	// conns are the connections of our own requests since the last answer. connected ends when they are closed.
 	conns      map[net.Conn]struct{}
 	connected  context.Context
 	disconnect context.CancelCauseFunc
 
-	renew      func()          // It is that of Lead, or nil outside of a term.
+	renew      func()          // Lead sets renew for the length of a term.
 	waits      context.Context // Requests may wait until it ends. It is nil before Run.
 	hasWatched bool
-	awaySince  time.Time // It is zero unless the log says that requests wait.
+	awaySince  time.Time // awaySince is zero unless the log says that requests wait.
 }
 
 // NewMonitor returns a Monitor. It does no I/O.
@@ -229,6 +229,8 @@ func (m *Monitor) IsAnswering() bool {
 
 // CanWork returns an error while this replica should make way for one that reaches the API server. It sends no request.
 func (m *Monitor) CanWork(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, m.cfg.Durations().RetryPeriod*9/10) // The caller's own timeout would not name the API server.
+	defer cancel()
 	v := m.view(Read)
 	for !v.hasAnswered() && !v.isAway && ctx.Err() == nil {
 		select {

@@ -49,9 +49,9 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 type sender uint8
 
 const (
-	other    sender = iota // It does not wait.
-	leader                 // It waits for a LeaseDuration at most, so that its worker can go on with other work.
-	informer               // It waits until the outage is over.
+	other    sender = iota // The request does not wait.
+	leader                 // The request waits for a LeaseDuration at most, so that its worker can go on with other work.
+	informer               // The request waits until the outage is over.
 )
 
 // informerPageSize is the limit of an informer's list that names no resource version.

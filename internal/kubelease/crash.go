@@ -18,7 +18,7 @@ const InstanceAnnotation = "redlock.ndyakov.github.io/instance"
 // instanceNote is what a leader with a proof of death adds to each write. It stays on a Lease that was released after its crash.
 type instanceNote struct {
 	candidate.Instance
-	RenewTime metav1.MicroTime `json:"renewTime"` // differs from that of the Lease after a write of anybody else
+	RenewTime metav1.MicroTime `json:"renewTime"` // The note counts only while the Lease has the same RenewTime.
 }
 
 func setInstance(object *coordinationv1.Lease, i candidate.Instance) {

@@ -14,7 +14,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/pair"
+	"github.com/ndyakov/go-redlock/internal/orlease"
 )
 
 const (
@@ -30,8 +30,8 @@ const (
 
 // termNote is what a leader with OrLease adds to each write. Candidates of other kinds leave it on the Lease as it is.
 type termNote struct {
-	Epoch     uint64           `json:"epoch"`     // differs from EpochAnnotation after a term that began with both stores
-	RenewTime metav1.MicroTime `json:"renewTime"` // differs from that of the Lease after a write of another kind
+	Epoch     uint64           `json:"epoch"`     // After a term that began with both stores, EpochAnnotation has another epoch.
+	RenewTime metav1.MicroTime `json:"renewTime"` // The note is current only while the Lease has the same RenewTime.
 
 	// These are the mark.
 	Redis                string    `json:"redis,omitempty"`
@@ -53,14 +53,14 @@ func (n termNote) isCurrent(object *coordinationv1.Lease) bool {
 
 // Claim is what a candidate writes.
 type Claim struct {
-	Began         time.Time // tells its term from another one with the same identity
-	Epoch         uint64    // is stored if it is higher than that on the Lease
+	Began         time.Time // Began tells two terms of the same identity apart.
+	Epoch         uint64    // A write never lowers the epoch on the Lease.
 	LeaseDuration time.Duration
 	Instance      candidate.Instance
 
 	IsOrLease bool
-	Mark      *Mark         // nil for none
-	Stated    time.Duration // if it differs from the LeaseDuration
+	Mark      *Mark
+	Stated    time.Duration // The Lease states this duration. Zero means the LeaseDuration.
 }
 
 // Holder returns the identity that the Lease names, or "".
@@ -87,11 +87,11 @@ func (c *Client) HasTerm(object *coordinationv1.Lease, epoch uint64) bool {
 }
 
 // Describe returns what a follower decides by. ownDuration is the follower's LeaseDuration.
-func Describe(object *coordinationv1.Lease, ownDuration time.Duration, hasEpochs bool) pair.Lease {
+func Describe(object *coordinationv1.Lease, ownDuration time.Duration, hasEpochs bool) orlease.Lease {
 	spec, stated := object.Spec, ptr.Deref(object.Spec.LeaseDurationSeconds, 0)
 	note := readNote(object)
-	l := pair.Lease{
-		Version:  fmt.Sprint(spec.String(), note.Redis), // a new label is no sign of life
+	l := orlease.Lease{
+		Version:  fmt.Sprint(spec.String(), note.Redis), // A new label is no sign of life.
 		IsHeld:   Holder(object) != "",
 		Epoch:    Epoch(object),
 		Duration: time.Duration(stated) * time.Second,
@@ -103,7 +103,7 @@ func Describe(object *coordinationv1.Lease, ownDuration time.Duration, hasEpochs
 	case isCurrent:
 	case hasEpochs:
 		l.NeedsRedis = note.Epoch != Epoch(object)
-	default: // nothing tells who has written it
+	default: // Without epochs, nothing shows which kind of candidate has written the Lease.
 		l.NeedsRedis = spec.AcquireTime != nil
 	}
 	return l
@@ -154,7 +154,7 @@ func addNote(object *coordinationv1.Lease, claim Claim) {
 func annotate[Note termNote | instanceNote](object *coordinationv1.Lease, key string, note Note) {
 	text, err := json.Marshal(note)
 	if err != nil {
-		panic(err) // strings, numbers and times can always be encoded
+		panic(err) // Strings, numbers and times can always be encoded.
 	}
 	metav1.SetMetaDataAnnotation(&object.ObjectMeta, key, string(text))
 }

@@ -21,7 +21,9 @@ func EndsTerm(err error) bool { return errors.Is(err, ErrTaken) || errors.Is(err
 // Holding is a Lease that this candidate has taken. Its calls take turns.
 type Holding struct {
 	client *Client
-	object chan *coordinationv1.Lease // has the Lease as it was last read or written, except during a call; nil if there is none
+
+	// object holds the Lease as it was last read or written, or nil if it does not exist. A call takes it out as a lock.
+	object chan *coordinationv1.Lease
 
 	isOutdated  bool // A write over the object has met a conflict. Only the call that has the object uses this.
 	hasGoneBack atomic.Bool

@@ -47,8 +47,8 @@ func MarkOf(object *coordinationv1.Lease) Mark {
 	return m
 }
 
-// Names reports whether h is the term that has made the mark. If the mark says too little, another term may pass for it. That costs a
-// proof, whereas the opposite mistake would give a false one.
+// Names reports whether h is the term that has made the mark. If the mark says too little, another term may pass for it. A follower
+// then only waits longer, whereas the opposite mistake would let it take over from a living leader.
 func (m Mark) Names(h candidate.Holder) bool {
 	return h.Epoch == m.Epoch && (m.Holder == "" || m.Holder == h.HolderIdentity)
 }

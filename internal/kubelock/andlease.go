@@ -17,8 +17,8 @@ import (
 // andLeaseStore elects with Config.AndLease: a term needs both stores, all the time.
 type andLeaseStore struct {
 	*leaseStore
-	mayTake   bool // by the last read
-	couldLead bool // checkOnce has passed, and no attempt has failed in Redis since
+	mayTake   bool // The last read has found both stores free.
+	couldLead bool // checkOnce has passed, and no attempt has failed in Redis since.
 }
 
 func newAndLeaseStore(l *Lock) (store, error) {
@@ -43,16 +43,16 @@ func (s *andLeaseStore) areBothFree(ctx context.Context) (bool, time.Duration, e
 	var holder candidate.Holder
 	err := s.checkOnce(ctx)
 	if err == nil {
-		holder, err = s.candidate.Read(ctx, s.longestWait())
+		holder, err = s.candidate.Read(ctx, s.leaseDuration())
 	}
-	s.passTime()
+	s.advanceClock()
 	s.mayTake = s.follower.IsExpired() && !holder.Held() && err == nil
 	switch {
 	case !s.follower.IsExpired():
 		return false, s.cfg.PollPeriod, nil
 	case holder.Held():
 		s.leader = holder
-		s.candidate.Observe(holder)
+		s.candidate.RecordLeader(holder)
 	}
 	return s.mayTake, holder.TTL, err
 }
@@ -67,7 +67,7 @@ func (s *andLeaseStore) checkOnce(ctx context.Context) error {
 		return err
 	}
 	if s.cfg.FenceFloor != nil {
-		ctx, cancel := context.WithTimeout(ctx, callTimeout(s.longestWait()))
+		ctx, cancel := context.WithTimeout(ctx, callTimeout(s.leaseDuration()))
 		defer cancel()
 		if _, err := s.cfg.FenceFloor(ctx); err != nil {
 			return fmt.Errorf("Config.FenceFloor: %w", err)
@@ -102,7 +102,7 @@ func (s *andLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) 
 	both.Lease, both.claim.Epoch = won.Lease, won.Epoch
 	won.Lease = both
 	if err := errors.Join(both.renewLease(ctx), won.Lease.Err()); err != nil {
-		_ = won.Release(ctx) // both also expire
+		_ = won.Release(ctx) // After a failure, the term expires in both stores.
 		return nil, err
 	}
 	return &term{Term: won}, nil

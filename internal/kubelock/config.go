@@ -95,7 +95,7 @@ func (c Config) checkTTL(ttl time.Duration) error {
 // ttl returns the TTL of a new term, given the elector's record.
 func (c Config) ttl(want rl.LeaderElectionRecord) (time.Duration, error) {
 	if elector := time.Duration(want.LeaseDurationSeconds) * time.Second; c.LeaseDuration != 0 {
-		if c.LeaseDuration < elector { // the lease could expire between two renewals
+		if c.LeaseDuration < elector { // The lease could expire between two renewals.
 			return 0, fmt.Errorf("resourcelock.Config.LeaseDuration is %v, and the elector's LeaseDuration is %v: "+
 				"set both to the same value, or do not set the first one", c.LeaseDuration, elector)
 		}

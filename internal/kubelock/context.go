@@ -19,7 +19,7 @@ func (l *Lock) Context(parent context.Context) (context.Context, context.CancelF
 }
 
 func (l *Lock) BaseContextFrom(parent context.Context) context.Context {
-	base, _ := l.newContext(parent, candidate.ErrSteppedDown) // the manager then stops its Runnables in order
+	base, _ := l.newContext(parent, candidate.ErrSteppedDown) // At a step-down the manager stops its Runnables itself, in order.
 	return base
 }
 
@@ -32,7 +32,7 @@ func (l *Lock) Start(ctx context.Context) error {
 	if cause := context.Cause(ctx); errors.Is(cause, redlock.ErrLockLost) || errors.Is(cause, candidate.ErrSteppedDown) {
 		return l.wrap("leading", cause)
 	}
-	if t := l.candidate.Leading(); t != nil { // the manager stops, and the StopTimeout begins
+	if t := l.candidate.Leading(); t != nil { // The manager stops, and the StopTimeout begins.
 		t.Stop(candidate.ErrStopping)
 	}
 	return nil
@@ -42,7 +42,7 @@ func (l *Lock) Start(ctx context.Context) error {
 type workContext struct {
 	candidate.Pending
 	cancel   context.CancelCauseFunc
-	survives error // a cause that does not end it, or nil
+	survives error // This cause does not end the context. It may be nil.
 }
 
 // newContext returns a copy of parent that cancelContexts ends, for every cause but the one that it survives.

@@ -21,7 +21,7 @@ func (l *Lock) EndCrashedTerm(ctx context.Context) {
 }
 
 func (s redisStore) endCrashedTerm(ctx context.Context) {
-	_ = s.candidate.EndCrashedTerm(ctx, s.longestWait(), false)
+	_ = s.candidate.EndCrashedTerm(ctx, s.leaseDuration(), false)
 }
 
 func (s *leaseStore) endCrashedTerm(ctx context.Context) {
@@ -29,11 +29,11 @@ func (s *leaseStore) endCrashedTerm(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	object, err := s.client.Read(ctx, s.longestWait())
+	object, err := s.client.Read(ctx, s.leaseDuration())
 	hasReleased := err == nil && s.releaseIfCrashed(ctx, object) != object
 	leave()
 	if hasReleased { // The release in Redis wakes the followers.
-		_ = s.candidate.EndCrashedTerm(ctx, s.longestWait(), s.cfg.OrLease != nil)
+		_ = s.candidate.EndCrashedTerm(ctx, s.leaseDuration(), s.cfg.OrLease != nil)
 	}
 }
 
@@ -43,13 +43,13 @@ func (s *leaseStore) releaseIfCrashed(ctx context.Context, object *coordinationv
 		return object
 	}
 	dead := metadataOf(object)
-	dead.Instance, dead.LeaseDurationSeconds = kubelease.Instance(object), int(math.Ceil(s.longestWait().Seconds()))
+	dead.Instance, dead.LeaseDurationSeconds = kubelease.Instance(object), int(math.Ceil(s.leaseDuration().Seconds()))
 	if !s.candidate.HasProofAgainst(dead) {
 		return object
 	}
-	s.candidate.NoteCrash(dead)
-	released, err := s.client.ReleaseFor(ctx, object, s.longestWait())
-	if err != nil { // the next read tries again
+	s.candidate.RecordCrash(dead)
+	released, err := s.client.ReleaseFor(ctx, object, s.leaseDuration())
+	if err != nil { // The next read tries again.
 		s.info("The Kubernetes Lease of the last process could not be released", "reason", err.Error())
 		return object
 	}

@@ -18,16 +18,17 @@ import (
 // observation is the state of the lease at one read.
 type observation struct {
 	holder candidate.Holder
-	record rl.LeaderElectionRecord // for client-go
+	record rl.LeaderElectionRecord
 	raw    []byte
 	ours   bool
 
 	readAt            time.Time
-	minExpiry, expiry time.Time     // the lease expires between these unless it is renewed
-	reportedExpiry    time.Time     // the expiry in raw: the same for all observations of one write
-	ttl               time.Duration // of every renewal
+	minExpiry, expiry time.Time     // The lease expires between these times unless it is renewed.
+	reportedExpiry    time.Time     // raw contains this expiry, which is the same for all observations of one write.
+	ttl               time.Duration // Each renewal sets this TTL.
 
-	readAgainIn time.Duration // of a Kubernetes Lease, which announces nothing
+	// readAgainIn is the time until the next poll of the Kubernetes Lease.
+	readAgainIn time.Duration
 }
 
 // vacancy returns the observation of a free lease: a record as the last holder's release would leave it.
@@ -83,7 +84,7 @@ func (l *Lock) newObservation(h candidate.Holder, t *term) *observation {
 	if !o.ours {
 		o.record.HolderIdentity = l.nameOfAnother(h.HolderIdentity)
 	}
-	if h.LeaseDurationSeconds <= 0 { // without a record; with 0 client-go would try to acquire the lease all the time
+	if h.LeaseDurationSeconds <= 0 { // The holder has stored no duration. With 0, client-go would try to acquire the lease all the time.
 		o.record.LeaseDurationSeconds = int(min(math.Ceil(cmp.Or(l.cfg.LeaseDuration, h.TTL).Seconds()), math.MaxInt32))
 	}
 	return o
@@ -107,7 +108,7 @@ func (o *observation) encode() {
 		Expiry time.Time `json:"expiry,omitzero"`
 	}{o.record, o.holder.Epoch, o.reportedExpiry})
 	if err != nil {
-		panic(err) // strings, numbers and times can always be encoded
+		panic(err) // Strings, numbers and times can always be encoded.
 	}
 }
 

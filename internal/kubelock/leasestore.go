@@ -15,7 +15,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kubeapi"
 	"github.com/ndyakov/go-redlock/internal/kubelease"
-	"github.com/ndyakov/go-redlock/internal/pair"
+	"github.com/ndyakov/go-redlock/internal/orlease"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -27,16 +27,21 @@ type leaseStore struct {
 	// readRedis reads Redis after the Lease. It reports whether this candidate may take the Lease, and after how long to read again.
 	readRedis func(ctx context.Context) (mayTake bool, again time.Duration, _ error)
 
-	turn     chan struct{} // holds a token during a read or an acquisition, which alone use the fields below
-	follower pair.Follower
-	notedAt  time.Time             // up to which the follower has let time pass
-	object   *coordinationv1.Lease // of the last read; nil if there is none
-	mark     kubelease.Mark        // of the last Lease that was read
-	epoch    uint64                // the highest that the Lease has had
-	leader   candidate.Holder      // the last that the Lease has named
-	began    time.Time             // in the writes that have failed, but may have been executed; zero without any
+	// turn is a lock for the fields below. A read or an acquisition holds it. It is a channel, so that a context can end the wait.
+	turn chan struct{}
 
-	crashEndedAt time.Time // when this candidate has released the Lease of a crashed leader
+	follower   orlease.Follower
+	advancedAt time.Time             // The follower has been told of all time up to this moment.
+	object     *coordinationv1.Lease // The last read has returned this Lease, or nil if there was none.
+	mark       kubelease.Mark        // The mark stays known when the Lease is deleted.
+	epoch      uint64                // No read of the Lease has shown a higher epoch.
+	leader     candidate.Holder      // The leader stays known when the Lease is released.
+
+	// began is the AcquireTime of our unconfirmed writes, or zero. It lets us recognise a write whose answer was lost.
+	began time.Time
+
+	// crashEndedAt is when this candidate released the Lease of a crashed leader.
+	crashEndedAt time.Time
 }
 
 // newLeaseStore returns the store for the Lease in this field of the Config.
@@ -56,13 +61,13 @@ func newLeaseStore(l *Lock, field string, lease *Lease) (*leaseStore, error) {
 		Client: lease.Client, Namespace: l.cfg.Namespace, Name: name, Identity: l.cfg.Identity, Labels: lease.Labels, Monitor: monitor,
 	})
 	l.eventSubject = client.Latest
-	s := &leaseStore{Lock: l, client: client, turn: make(chan struct{}, 1), notedAt: time.Now()}
+	s := &leaseStore{Lock: l, client: client, turn: make(chan struct{}, 1), advancedAt: time.Now()}
 	s.leader.HolderIdentity = candidate.UnknownHolder
 	return s, nil
 }
 
 func (l *Lock) durations() kubeapi.Durations {
-	return kubeapi.Durations{LeaseDuration: l.longestWait(), RetryPeriod: l.cfg.RetryPeriod}
+	return kubeapi.Durations{LeaseDuration: l.leaseDuration(), RetryPeriod: l.cfg.RetryPeriod}
 }
 
 func (s *leaseStore) awaitTurn(ctx context.Context) (leave func(), _ error) {
@@ -115,12 +120,12 @@ func (s *leaseStore) read(ctx context.Context) (*observation, error) {
 		return vacancy(s.leader.LeaderTransitions), nil
 	}
 	o := s.observation(s.leader, nil)
-	s.passTime()
+	s.advanceClock()
 	o.readAgainIn = s.follower.NextDeadline(min(again, s.cfg.PollPeriod-time.Since(begin)))
 	return o, nil
 }
 
-// observation returns that of a holder. Its raw bytes change with every call, because this store decides when a holder has expired,
+// observation returns the observation of a holder. Its raw bytes change with every call, because this store decides when a holder has expired,
 // and not client-go.
 func (s *leaseStore) observation(h candidate.Holder, t *term) *observation {
 	o := s.newObservation(h, t)
@@ -134,20 +139,21 @@ func (s *leaseStore) observation(h candidate.Holder, t *term) *observation {
 }
 
 func (s *leaseStore) readLease(ctx context.Context) error {
-	object, err := s.client.Read(ctx, s.longestWait())
-	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil { // a new connection may work, and the elector would first sleep
-		s.follower.NoteFailure()
-		object, err = s.client.Read(ctx, s.longestWait())
+	object, err := s.client.Read(ctx, s.leaseDuration())
+	// A new connection may work. After an error the elector would sleep before it tries again.
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		s.follower.RecordFailure()
+		object, err = s.client.Read(ctx, s.leaseDuration())
 	}
 	if err == nil {
 		object = s.releaseIfCrashed(ctx, object)
 	}
-	s.passTime()
+	s.advanceClock()
 	if err != nil {
-		s.follower.NoteFailure()
+		s.follower.RecordFailure()
 		return err
 	}
-	s.noteLease(object)
+	s.recordLease(object)
 	return nil
 }
 
@@ -159,32 +165,32 @@ func metadataOf(object *coordinationv1.Lease) candidate.Metadata {
 	}
 }
 
-func (s *leaseStore) passTime() {
+func (s *leaseStore) advanceClock() {
 	now := time.Now()
-	s.follower.Pass(now.Sub(s.notedAt))
-	s.notedAt = now
+	s.follower.Pass(now.Sub(s.advancedAt))
+	s.advancedAt = now
 }
 
-func (s *leaseStore) noteLease(object *coordinationv1.Lease) {
+func (s *leaseStore) recordLease(object *coordinationv1.Lease) {
 	if s.object = object; object == nil {
-		s.follower.NoteMissing(s.longestWait())
+		s.follower.RecordMissing(s.leaseDuration())
 		return
 	}
-	lease := kubelease.Describe(object, s.longestWait(), s.candidate.HasEpochs())
+	lease := kubelease.Describe(object, s.leaseDuration(), s.candidate.HasEpochs())
 	switch {
-	case s.client.Names(object, s.began): // the answer to its own write was lost
+	case s.client.Names(object, s.began): // Our own write has arrived, but its answer was lost.
 		lease.IsHeld = false
 	case s.client.HasTerm(object, s.cfg.LastTerm.epoch): // As with client-go, a program in a loop does not wait for itself.
 		lease.IsHeld = false
 	case lease.IsHeld:
 		s.began = time.Time{}
 		s.leader = candidate.Holder{Metadata: metadataOf(object)}
-		s.candidate.Observe(s.leader)
+		s.candidate.RecordLeader(s.leader)
 	default:
 		s.leader.LeaderTransitions = metadataOf(object).LeaderTransitions
 	}
 	s.epoch, s.mark = max(s.epoch, kubelease.Epoch(object)), kubelease.MarkOf(object)
-	s.follower.NoteLease(lease)
+	s.follower.RecordLease(lease)
 }
 
 func (s *leaseStore) awaitChange(ctx context.Context, w *redlock.Watch, o *observation) error {
@@ -199,10 +205,10 @@ func (s *leaseStore) take(ctx context.Context, claim *kubelease.Claim) (*kubelea
 	}
 	claim.Began, claim.Instance = s.began, s.candidate.Instance()
 	holding, sent, err := s.client.Take(ctx, s.object, *claim)
-	s.follower.NoteFailure() // whatever the result, the last read is out of date
+	s.follower.RecordFailure() // Whatever the result, the last read is out of date.
 	if err == nil {
 		s.began = time.Time{}
-		s.follower.NoteLease(pair.Lease{Version: "taken", IsHeld: true, Duration: claim.LeaseDuration})
+		s.follower.RecordLease(orlease.Lease{Version: "taken", IsHeld: true, Duration: claim.LeaseDuration})
 	}
 	return holding, sent, err
 }
@@ -210,11 +216,11 @@ func (s *leaseStore) take(ctx context.Context, claim *kubelease.Claim) (*kubelea
 // probeLease finds missing rights on the Lease. Any other error of the dry run may come from a webhook of this very Pod, which gets
 // no requests before the Pod is ready.
 func (s *leaseStore) probeLease(ctx context.Context) error {
-	object, err := s.client.Read(ctx, s.longestWait())
+	object, err := s.client.Read(ctx, s.leaseDuration())
 	if err != nil {
 		return err
 	}
-	if err := s.client.DryRun(ctx, object, s.longestWait()); apierrors.IsForbidden(err) {
+	if err := s.client.DryRun(ctx, object, s.leaseDuration()); apierrors.IsForbidden(err) {
 		return err
 	}
 	return nil

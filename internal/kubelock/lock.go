@@ -30,20 +30,26 @@ type Lock struct {
 	metrics   *leadermetrics.Metrics
 	store     store
 
-	eventSubject func() *coordinationv1.Lease // nil without a Kubernetes Lease
+	eventSubject func() *coordinationv1.Lease // The function is nil without a Kubernetes Lease.
 	hasCampaign  bool                         // Campaign was called, so a caller of Get is not the elector.
 
-	managed atomic.Bool          // Start was called: the manager ends its elector only when the Runnables have returned
-	stopped atomic.Pointer[term] // the last one in which the elector stopped leading, until releaseLost
+	// managed says that Start was called. A manager ends its elector only after the Runnables have returned.
+	managed atomic.Bool
 
-	mu         sync.Mutex                // never held across the network
-	term       *term                     // the current one, or a lost one in which the elector has not stopped leading yet
-	contexts   map[*workContext]struct{} // that have not ended
-	hasLed     bool                      // the elector has reported that it leads, in any term
-	electorTTL time.Duration             // of the last attempt to acquire
-	holderTTL  time.Duration             // of the last observed term
-	reported   *observation              // returned by the last Get
-	reportedTo <-chan struct{}           // Done of the context of that Get: an elector uses one context until it leads
+	// stopped is the last term in which the elector has stopped leading. releaseLost clears it.
+	stopped atomic.Pointer[term]
+
+	mu         sync.Mutex
+	term       *term                     // A lost term stays here until the elector has stopped leading.
+	contexts   map[*workContext]struct{} // A context leaves the set when it ends.
+	hasLed     bool                      // The elector has led at least once.
+	electorTTL time.Duration             // The last attempt to acquire the lease has asked for this TTL.
+	holderTTL  time.Duration             // The last observed holder renews with this TTL.
+
+	// reported is the result of the last Get, and reportedTo is the Done channel of that call's context. The channel identifies the
+	// elector, which uses one context until it leads.
+	reported   *observation
+	reportedTo <-chan struct{}
 	last       LastTerm
 }
 
@@ -85,7 +91,7 @@ func (l *Lock) Lost() <-chan struct{} {
 	return make(chan struct{})
 }
 
-// The events that client-go records.
+// client-go records these events.
 const (
 	becameLeader   = "became leader"
 	stoppedLeading = "stopped leading"
@@ -94,7 +100,7 @@ const (
 func (l *Lock) RecordEvent(s string) {
 	switch s {
 	case becameLeader:
-		l.noteLeading()
+		l.recordLeading()
 	case stoppedLeading:
 		t := l.currentTerm()
 		l.endTerm(t, candidate.ErrLost)

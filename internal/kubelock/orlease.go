@@ -12,22 +12,26 @@ import (
 	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kubelease"
-	"github.com/ndyakov/go-redlock/internal/pair"
+	"github.com/ndyakov/go-redlock/internal/orlease"
 	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
-// orLeaseStore elects with Config.OrLease. Package pair tells the rules and decides; this file carries out the steps of a follower,
+// orLeaseStore elects with Config.OrLease. Package orlease tells the rules and decides; this file carries out the steps of a follower,
 // and orLeaseTerm those of a leader.
 type orLeaseStore struct {
 	*leaseStore
-	sighting  candidate.Sighting // of the last read of Redis
-	redisErr  error              // likewise
-	freeSince time.Time          // this candidate may take the Lease; zero if it may not
+
+	// observed and redisErr are the results of the last read of Redis.
+	observed candidate.Observation
+	redisErr error
+
+	// freeSince is since when this candidate may take the Lease, or zero while it may not.
+	freeSince time.Time
 
 	redisLog, waitLog outageLog
 }
 
-// The stores, as logs and metrics name them.
+// Logs and metrics use these names for the stores.
 const leaseName, redisName = "lease", "redis"
 
 func newOrLeaseStore(l *Lock) (store, error) {
@@ -54,22 +58,22 @@ func (s *orLeaseStore) probe(ctx context.Context) error {
 	return s.probeLease(ctx)
 }
 
-// follow reads Redis, and takes the step that is due, unless that is to take the Lease.
+// follow reads Redis, and carries out the next step. It leaves the step Take to the elector, which then calls acquire.
 func (s *orLeaseStore) follow(ctx context.Context) (mayTake bool, again time.Duration, _ error) {
 	inRedis, cancel := context.WithTimeout(ctx, s.redisTimeout())
 	defer cancel()
-	s.sight(inRedis)
-	if s.follower.Next() == pair.Write {
+	s.observeRedis(inRedis)
+	if s.follower.Next() == orlease.Write {
 		s.tryWrite(ctx)
 	}
 	switch s.follower.Next() {
-	case pair.Prove:
-		s.prove(ctx)
-	case pair.Ask:
+	case orlease.CheckVacancy:
+		s.checkVacancy(ctx)
+	case orlease.Ask:
 		s.askToStepDown(ctx)
 	}
 	s.logWait()
-	if s.follower.Next() == pair.Take {
+	if s.follower.Next() == orlease.Take {
 		left := s.yieldTimeLeft()
 		return left <= 0, left, nil
 	}
@@ -77,8 +81,8 @@ func (s *orLeaseStore) follow(ctx context.Context) (mayTake bool, again time.Dur
 	if err := s.explainWait(); err != nil {
 		return false, 0, err
 	}
-	if s.follower.Redis == pair.HasLeader {
-		return false, s.sighting.TTL, nil // before the leader of another cluster takes the free lease
+	if s.follower.Redis == orlease.HasLeader {
+		return false, s.observed.TTL, nil // The next read comes when the copy expires, before a leader of another cluster can take the key.
 	}
 	return false, s.cfg.PollPeriod, nil
 }
@@ -86,8 +90,8 @@ func (s *orLeaseStore) follow(ctx context.Context) (mayTake bool, again time.Dur
 // explainWait returns an error if an expired Lease may not be taken, and waiting may not help.
 func (s *orLeaseStore) explainWait() error {
 	obstacle := s.redisErr
-	if s.follower.Redis == pair.HasOther && s.follower.Unchanged > 2*s.follower.Lease.LeaseDuration {
-		obstacle = fmt.Errorf("%w, that of %q", errRedisTaken, s.sighting.HolderIdentity)
+	if s.follower.Redis == orlease.HasOther && s.follower.Unchanged > 2*s.follower.Lease.LeaseDuration {
+		obstacle = fmt.Errorf("%w, that of %q", errRedisTaken, s.observed.HolderIdentity)
 	}
 	if obstacle == nil || !s.follower.Lease.NeedsRedis || !s.follower.IsExpired() {
 		return nil
@@ -96,61 +100,62 @@ func (s *orLeaseStore) explainWait() error {
 		"earlier release is left, remove the annotations of the Kubernetes Lease: %w", obstacle)
 }
 
-// redisTimeout bounds a read of Redis. A slow Redis must not delay the next read of the Lease, unless a proof may save a long wait.
+// redisTimeout bounds a read of Redis. A slow Redis must not delay the next read of the Lease, unless a vacancy check may save a long wait.
 func (s *orLeaseStore) redisTimeout() time.Duration {
 	lease := s.follower.Lease
 	switch {
 	case lease.NeedsRedis && s.follower.IsExpired() || lease.Server != "" && s.follower.Unchanged > 2*s.cfg.RetryPeriod:
-		return callTimeout(s.longestWait())
-	case !lease.IsHeld && time.Since(s.crashEndedAt) < s.cfg.RetryPeriod: // nobody leads, and the next leader needs no Redis
+		return callTimeout(s.leaseDuration())
+	case !lease.IsHeld && time.Since(s.crashEndedAt) < s.cfg.RetryPeriod: // Nobody leads, and the next leader needs no Redis.
 		return s.candidate.HeadStart()
 	default:
 		return s.cfg.RetryPeriod / 2
 	}
 }
 
-// delayDuration is that of a lock delay that this candidate begins.
+// delayDuration returns the length of the lock delay that this candidate begins if it finds that Redis has lost data.
 func (s *orLeaseStore) delayDuration() time.Duration {
 	if lease := s.follower.Lease; lease.Server != "" {
 		return lease.LeaseDuration
 	}
-	return s.longestWait()
+	return s.leaseDuration()
 }
 
-func (s *orLeaseStore) sight(ctx context.Context) {
+func (s *orLeaseStore) observeRedis(ctx context.Context) {
 	lease := s.follower.Lease
-	if lease.Server != "" { // so a server without a record of that term has lost it
-		s.candidate.NoteTerm(0)
+	if lease.Server != "" { // The mark shows that Redis has had a term, so a server without any record has lost data.
+		s.candidate.RecordTerm(0)
 	}
-	sighting, err := s.candidate.Sight(ctx, s.delayDuration(), s.request())
+	observed, err := s.candidate.Observe(ctx, s.delayDuration(), s.request())
 	if lease.Server != "" {
-		err = cmp.Or(s.checkMark(sighting.Holder), err)
+		err = cmp.Or(s.checkMark(observed.Holder), err)
 	}
 	s.logRedis(err)
-	s.sighting, s.redisErr = sighting, err
+	s.observed, s.redisErr = observed, err
 
-	shown := pair.HasOther
+	shown := orlease.HasOther
 	switch {
 	case err != nil:
-		shown = pair.Unknown
-	case !sighting.Held():
-		shown = pair.Free
-	case s.isLeader(sighting.Holder):
-		shown = pair.HasLeader
-	case lease.Server != "" && sighting.HolderIdentity == candidate.UnknownHolder: // This is a proof, or the copy with damaged metadata.
-		shown = pair.Unknown
+		shown = orlease.Unknown
+	case !observed.Held():
+		shown = orlease.Free
+	case s.isLeader(observed.Holder):
+		shown = orlease.HasLeader
+	case lease.Server != "" && observed.HolderIdentity == candidate.UnknownHolder:
+		// The key holds the vacancy check of another follower, or the copy with damaged metadata.
+		shown = orlease.Unknown
 	}
-	s.passTime()
-	s.follower.NoteRedis(shown, lease.Server)
-	if shown != pair.HasLeader { // the ranks of another cluster are not ours to compare
-		sighting.Holder = candidate.Holder{}
+	s.advanceClock()
+	s.follower.RecordRedis(shown, lease.Server)
+	if shown != orlease.HasLeader { // A leader of another cluster must not be challenged.
+		observed.Holder = candidate.Holder{}
 	}
-	if s.follower.Unchanged < 2*s.cfg.RetryPeriod { // Only a pair.Trial may depose a leader that does not renew the Lease.
-		s.candidate.Challenge(ctx, sighting, s.longestWait())
+	if s.follower.Unchanged < 2*s.cfg.RetryPeriod { // Only a orlease.Trial may depose a leader that does not renew the Lease.
+		s.candidate.Challenge(ctx, observed, s.leaseDuration())
 	}
 }
 
-// request returns what a follower adds to its reads and proofs. With a mark, only the nodes in its Place count.
+// request returns what a follower adds to its reads and vacancy checks. With a mark, only the nodes in its Place count.
 func (s *orLeaseStore) request() wire.Request {
 	switch lease, place := s.follower.Lease, s.mark.Place; {
 	case lease.NeedsRedis:
@@ -178,7 +183,7 @@ func (s *orLeaseStore) checkMark(h candidate.Holder) error {
 
 // isLeader reports whether h is the term that the Lease has named last.
 func (s *orLeaseStore) isLeader(h candidate.Holder) bool {
-	if s.follower.Lease.NeedsRedis { // a follower may have written its own name since
+	if s.follower.Lease.NeedsRedis { // A follower of an earlier format may have written its own name on the Lease.
 		return h.Epoch == s.follower.Lease.Epoch
 	}
 	if s.follower.Lease.Server != "" && s.mark.Names(h) {
@@ -187,45 +192,45 @@ func (s *orLeaseStore) isLeader(h candidate.Holder) bool {
 	return h.HolderIdentity == s.leader.HolderIdentity && h.AcquireTime.Equal(s.leader.AcquireTime)
 }
 
-func (s *orLeaseStore) prove(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout(s.longestWait()))
+func (s *orLeaseStore) checkVacancy(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout(s.leaseDuration()))
 	defer cancel()
-	err := s.candidate.Prove(ctx, s.delayDuration(), s.request())
-	s.passTime()
+	err := s.candidate.CheckVacancy(ctx, s.delayDuration(), s.request())
+	s.advanceClock()
 	if err == nil {
-		s.follower.NoteProof(s.follower.Lease.Server)
+		s.follower.RecordVacancy(s.follower.Lease.Server)
 	} else if !candidate.IsContended(err) {
 		s.redisErr = err
 	}
 }
 
-// tryWrite makes a write of a pair.Trial.
+// tryWrite makes a write of a orlease.Trial.
 func (s *orLeaseStore) tryWrite(ctx context.Context) {
-	isLeaving := s.sighting.Requested || s.sighting.TTL < s.sighting.LeaseDuration()/2
+	isLeaving := s.observed.Requested || s.observed.TTL < s.observed.LeaseDuration()/2
 	if isLeaving { // A slow write would only delay the next term.
 		return
 	}
 	if s.object == nil { // Others would take a Lease that a trial has created for a free one, so a dry run must do.
-		s.follower.RecordWrite(s.client.DryRun(ctx, nil, s.longestWait()) == nil, 0)
+		s.follower.RecordWrite(s.client.DryRun(ctx, nil, s.leaseDuration()) == nil, 0)
 		return
 	}
 	begin := time.Now()
-	stored, err := s.client.TryWrite(ctx, s.object, s.longestWait())
+	stored, err := s.client.TryWrite(ctx, s.object, s.leaseDuration())
 	if apierrors.IsConflict(err) { // The next read shows whether the leader or another follower has written.
 		return
 	}
 	if err == nil {
 		s.object = stored
 	}
-	s.passTime()
+	s.advanceClock()
 	s.follower.RecordWrite(err == nil, time.Since(begin))
 }
 
 func (s *orLeaseStore) askToStepDown(ctx context.Context) {
-	if s.sighting.Requested {
+	if s.observed.Requested {
 		return
 	}
-	if s.cfg.Manager.RequestRelease(ctx, s.candidate.Keys.Lease) == nil { // after a failure the next read asks again
+	if s.cfg.Manager.RequestRelease(ctx, s.candidate.Keys.Lease) == nil { // After a failure the next read asks again.
 		s.info("Asked the leader to step down: it does not renew the Kubernetes Lease, which this replica can write", "leader", s.leader.HolderIdentity)
 	}
 }
@@ -235,11 +240,11 @@ func (s *orLeaseStore) yieldTimeLeft() time.Duration {
 	if s.freeSince.IsZero() {
 		s.freeSince = time.Now()
 	}
-	yield := s.candidate.YieldTime(s.sighting)
+	yield := s.candidate.YieldTime(s.observed)
 	switch {
-	case s.object == nil && s.sighting.Held(): // the Lease may have been deleted under that leader, which then creates it again
+	case s.object == nil && s.observed.Held(): // Somebody may have deleted the Lease. The leader in Redis gets time to create it again.
 		yield = max(yield, s.cfg.RetryPeriod*3/2)
-	case s.follower.Redis == pair.HasLeader: // its release there is on the way, and may name a successor
+	case s.follower.Redis == orlease.HasLeader: // The leader's release in Redis is on its way, and may name a successor.
 		yield = max(yield, s.cfg.RetryPeriod/10)
 	}
 	return yield - time.Since(s.freeSince)
@@ -252,10 +257,10 @@ func (s *orLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) (
 		return nil, err
 	}
 	defer leave()
-	if wait := s.candidate.HeadStart(); wait > 0 && s.redisErr == nil { // without Redis nobody has heard of the release
+	if wait := s.candidate.HeadStart(); wait > 0 && s.redisErr == nil { // Without Redis nobody has heard of the release.
 		backoff.Sleep(ctx, wait)
 	}
-	if s.passTime(); s.follower.Next() != pair.Take {
+	if s.advanceClock(); s.follower.Next() != orlease.Take {
 		return nil, errors.New("the last read has not found the Kubernetes Lease free")
 	}
 	ttl := attempt.LeaseDuration
@@ -268,7 +273,7 @@ func (s *orLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) (
 	if err != nil {
 		return nil, err
 	}
-	won := s.candidate.NewTerm(attempt, claim.Epoch, claim.Began, s.sighting.Reserved)
+	won := s.candidate.NewTerm(attempt, claim.Epoch, claim.Began, s.observed.Reserved)
 	if kubelease.WasReleased(s.object) {
 		won.ReleasedEpoch = s.epoch
 	}
@@ -276,7 +281,7 @@ func (s *orLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) (
 	s.redisLog, s.waitLog = outageLog{}, outageLog{}
 	t := newOrLeaseTerm(s, won, holding, claim, sent)
 	won.Lease = t
-	if s.redisErr == nil { // so that the work finds its term in Redis
+	if s.redisErr == nil { // The work should find its term in Redis when it begins.
 		t.renewRedis(s.cfg.RetryPeriod / 2)
 	}
 	if !t.Held() {

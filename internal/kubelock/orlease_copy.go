@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/pair"
+	"github.com/ndyakov/go-redlock/internal/orlease"
 	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -26,12 +26,12 @@ func (t *orLeaseTerm) renewRedis(timeout time.Duration) {
 	if (latest == nil || !latest.Held()) && t.Held() && t.renewers.ctx.Err() == nil {
 		if lost := t.dropCopy(); lost != nil {
 			t.renewers.leaseIsDue.send()
-			_ = lost.Release(t.renewers.ctx, redlock.EndReleased, wire.Ending{}) // it is repeated in the background
+			_ = lost.Release(t.renewers.ctx, redlock.EndReleased, wire.Ending{}) // The Manager repeats a failed release.
 		}
 		err = t.storeCopy(timeout)
 	}
-	if hasChanged := t.noteProblem(redisName, err); hasChanged || err == nil && (latest == nil || !latest.Held()) {
-		t.renewers.leaseIsDue.send() // for another mark
+	if hasChanged := t.recordProblem(redisName, err); hasChanged || err == nil && (latest == nil || !latest.Held()) {
+		t.renewers.leaseIsDue.send() // The mark has to change.
 	}
 }
 
@@ -42,7 +42,7 @@ func (t *orLeaseTerm) extendCopy(c *candidate.Copy) error {
 	err := c.Extend(ctx, t.term.LeaseDuration())
 	select {
 	case <-c.ReleaseRequested():
-		t.noteRequest()
+		t.recordRequest()
 	default:
 	}
 	if err != nil {
@@ -51,8 +51,8 @@ func (t *orLeaseTerm) extendCopy(c *candidate.Copy) error {
 	return t.locate(c, false)
 }
 
-// locate records where the copy is, for the next mark. It returns an error if no follower could get a proof there. A server without an
-// ID is no error, because users may choose that.
+// locate records where the copy is, for the next mark. It returns an error if a follower's vacancy check would not count there. A
+// server without an ID is no error, because users may deny INFO on purpose.
 func (t *orLeaseTerm) locate(c *candidate.Copy, logsMissingID bool) error {
 	place, err := c.Locate()
 	t.mu.Lock()
@@ -70,9 +70,9 @@ func (t *orLeaseTerm) locate(c *candidate.Copy, logsMissingID bool) error {
 	return nil
 }
 
-// noteRequest takes a request to step down. Nobody can follow a leader that cannot release a valid Lease. So the leader stays until
-// the API server has confirmed another write, or the Lease has expired.
-func (t *orLeaseTerm) noteRequest() {
+// recordRequest takes a request to step down. While the Lease is valid, nobody can take over unless the leader releases it. So the
+// leader stays until the API server has confirmed another write, or the Lease has expired.
+func (t *orLeaseTerm) recordRequest() {
 	t.mu.Lock()
 	t.redis.asksToStepDown = true
 	hasExpired := t.lease.validUntil.Until() <= 0
@@ -83,7 +83,7 @@ func (t *orLeaseTerm) noteRequest() {
 	t.renewers.leaseIsDue.send()
 }
 
-// stepDown tells the work at once, because the elector's call may have returned.
+// stepDown tells the work at once, instead of at the elector's next renewal.
 func (t *orLeaseTerm) stepDown() {
 	t.beginStepDown()
 	if current := t.store.currentTerm(); current != nil {
@@ -112,13 +112,13 @@ func (t *orLeaseTerm) storeCopy(timeout time.Duration) error {
 		return err
 	}
 	isFirst := t.adoptCopy(stored, metadata) == 1
-	held, _ := stored.Context(context.Background()) // it ends with the copy
+	held, _ := stored.Context(context.Background()) // The context ends with the copy, so it needs no cancel.
 	context.AfterFunc(held, t.expireIfDue)
 	return t.locate(stored, isFirst)
 }
 
 // adoptCopy makes c the latest copy, and returns its number. It first stores metadata that has changed while c was on its way.
-func (t *orLeaseTerm) adoptCopy(c *candidate.Copy, metadata string) pair.Copy {
+func (t *orLeaseTerm) adoptCopy(c *candidate.Copy, metadata string) orlease.CopyID {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for metadata != t.redis.metadata {
@@ -132,11 +132,11 @@ func (t *orLeaseTerm) adoptCopy(c *candidate.Copy, metadata string) pair.Copy {
 }
 
 // checkForOtherTerm returns an error while Redis has another term, and for two RetryPeriods after that. In that time the followers in
-// another cluster can prove that their leader has gone.
+// another cluster can check that their leader has gone.
 func (t *orLeaseTerm) checkForOtherTerm(ctx context.Context) error {
 	other, err := candidate.Read(ctx, t.store.cfg.Manager, t.store.candidate.Keys)
 	switch {
-	case other.Held() && other.HolderIdentity != candidate.UnknownHolder: // a proof has no name
+	case other.Held() && other.HolderIdentity != candidate.UnknownHolder: // A vacancy check has no identity.
 		t.redis.otherSeenAt = time.Now()
 		return fmt.Errorf("%w, that of %q: if it runs in another cluster, give each cluster its own name or database", errRedisTaken, other.HolderIdentity)
 	case time.Since(t.redis.otherSeenAt) < 2*t.store.cfg.RetryPeriod:

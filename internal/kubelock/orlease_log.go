@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/pair"
+	"github.com/ndyakov/go-redlock/internal/orlease"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -33,8 +33,8 @@ func (s *orLeaseStore) logRedis(err error) {
 // logWait says why a follower waits for longer than it would with a plain Lease, and how to end that wait.
 func (s *orLeaseStore) logWait() {
 	f := s.follower
-	isOverdue := f.Lease.Server != "" && f.Answered >= f.Lease.LeaseDuration && f.Next() != pair.Take
-	if isOverdue && s.redisErr == nil { // The follower sees the leader, or gets its proof soon.
+	isOverdue := f.Lease.Server != "" && f.Answered >= f.Lease.LeaseDuration && f.Next() != orlease.Take
+	if isOverdue && s.redisErr == nil { // The follower sees the leader, or will soon pass its vacancy check.
 		return
 	}
 	news, _ := s.waitLog.record(isOverdue, time.Now())
@@ -54,8 +54,8 @@ func (s *orLeaseStore) logWait() {
 	}
 }
 
-// noteProblem records the result of a leader's renewal in one store, and logs what is new.
-func (t *orLeaseTerm) noteProblem(store string, err error) (hasChanged bool) {
+// recordProblem records the result of a leader's renewal in one store, and logs what is new.
+func (t *orLeaseTerm) recordProblem(store string, err error) (hasChanged bool) {
 	if t.renewers.ctx.Err() != nil {
 		return false
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/boottime"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kubelease"
-	"github.com/ndyakov/go-redlock/internal/pair"
+	"github.com/ndyakov/go-redlock/internal/orlease"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -126,7 +126,7 @@ func (t *orLeaseTerm) renewLease() {
 		t.renewers.hasResult.send()
 		err = t.writeLease(true)
 	}
-	t.noteProblem(leaseName, err)
+	t.recordProblem(leaseName, err)
 }
 
 func (t *orLeaseTerm) writeLease(apiHasAnswered bool) error {
@@ -159,24 +159,24 @@ func (t *orLeaseTerm) prepareWrite(apiHasAnswered bool) (kubelease.Claim, error)
 		return claim, err
 	}
 	t.setMark(t.nextMark(apiHasAnswered))
-	if t.lease.marked != pair.NoCopy {
+	if t.lease.marked != orlease.NoCopy {
 		claim.Mark = &kubelease.Mark{Place: *t.redis.place, Election: t.term.Election, Holder: t.term.Holder().HolderIdentity}
 		claim.Stated, t.lease.mayBeMarked = t.maxOutage, true
 	}
-	return claim, t.renewers.ctx.Err() // the term may have depended on the last mark
+	return claim, t.renewers.ctx.Err() // setMark has ended the term if the last mark was all that kept it valid.
 }
 
 // nextMark returns the copy that the next write names. The caller holds t.mu.
-func (t *orLeaseTerm) nextMark(apiHasAnswered bool) pair.Copy {
-	leader := pair.Leader{Marked: t.lease.marked, RedisAnswers: t.redis.renewal.err == nil, APIHasAnswered: apiHasAnswered}
+func (t *orLeaseTerm) nextMark(apiHasAnswered bool) orlease.CopyID {
+	leader := orlease.Leader{Marked: t.lease.marked, RedisAnswers: t.redis.renewal.err == nil, APIHasAnswered: apiHasAnswered}
 	if t.redis.copy != nil && t.redis.place != nil && t.redis.copy.Held() {
 		leader.Held = t.redis.copyID
 	}
 	return leader.NextMark()
 }
 
-// setMark notes the mark of the next write, and stops counting on any other. The caller holds t.mu.
-func (t *orLeaseTerm) setMark(next pair.Copy) {
+// setMark records the mark of the next write, and stops counting on any other. The caller holds t.mu.
+func (t *orLeaseTerm) setMark(next orlease.CopyID) {
 	if next != t.lease.marked {
 		t.lease.marked, t.lease.markValidUntil = next, boottime.Instant{}
 	}

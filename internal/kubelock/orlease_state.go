@@ -8,7 +8,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/boottime"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kubelease"
-	"github.com/ndyakov/go-redlock/internal/pair"
+	"github.com/ndyakov/go-redlock/internal/orlease"
 	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
@@ -55,7 +55,7 @@ type leaseState struct {
 	validUntil boottime.Instant
 
 	// marked is the copy that the last sent write names. markValidUntil is zero until a write with that mark is confirmed.
-	marked         pair.Copy
+	marked         orlease.CopyID
 	markValidUntil boottime.Instant
 
 	// mayBeMarked is true from the sending of a marked write until a write without a mark is confirmed.
@@ -68,7 +68,7 @@ type leaseState struct {
 type redisState struct {
 	// copy is the latest copy. It is nil before the first is stored, and after a release. copyID grows with each new copy.
 	copy   *candidate.Copy
-	copyID pair.Copy
+	copyID orlease.CopyID
 
 	// place is where followers can check that the copy has ended. Without a place, the leader does not mark the Lease.
 	place *wire.Place
@@ -88,8 +88,8 @@ type redisState struct {
 // marks reports whether the last sent write names the latest copy.
 func (l *leaseState) marks(r *redisState) bool { return r.copy != nil && l.marked == r.copyID }
 
-func (l *leaseState) validity(r *redisState, now time.Time) pair.Validity {
-	v := pair.Validity{Lease: l.validUntil.Time().Sub(now)}
+func (l *leaseState) validity(r *redisState, now time.Time) orlease.Validity {
+	v := orlease.Validity{Lease: l.validUntil.Time().Sub(now)}
 	if l.marks(r) {
 		v.Mark, v.Copy = l.markValidUntil.Time().Sub(now), r.copy.ValidUntil().Sub(now)
 	}

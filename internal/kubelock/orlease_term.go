@@ -10,7 +10,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/boottime"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kubelease"
-	"github.com/ndyakov/go-redlock/internal/pair"
+	"github.com/ndyakov/go-redlock/internal/orlease"
 	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -131,7 +131,7 @@ func (t *orLeaseTerm) SetMetadata(ctx context.Context, metadata string) error {
 		return err
 	case !t.Held():
 		return t.Err()
-	default: // %v: a copy that is lost is no lost term
+	default: // err is not wrapped, because its ErrLockLost would say that the whole term is lost.
 		return fmt.Errorf("%w: %v", redlock.ErrInconclusive, err)
 	}
 }
@@ -161,7 +161,7 @@ func (t *orLeaseTerm) Release(ctx context.Context, reason redlock.EndReason, end
 		return redlock.ErrNotHeld
 	}
 	leaseErr, redisErr := t.store.releaseBoth(ctx, t.holding, claim, isAPIFailing, func(isLeaseReleased bool) error {
-		if isLeaseReleased { // a slow Redis must not delay the end of the process
+		if isLeaseReleased { // A slow Redis must not delay the end of the process.
 			return t.releaseCopy(ctx, t.store.cfg.RetryPeriod/2, reason, ending)
 		}
 		return t.releaseCopy(ctx, claim.LeaseDuration, reason, ending)
@@ -202,15 +202,16 @@ func (t *orLeaseTerm) abandon() {
 	t.mu.Lock()
 	claim, validUntil := t.lease.claim, t.checkValidity()
 	drift := claim.LeaseDuration - t.store.cfg.Manager.Validity(claim.LeaseDuration)
-	claim.Stated = min(time.Until(validUntil)+drift, claim.LeaseDuration) // followers begin their wait again
+	// Each write makes followers begin their wait again, so this one states only the time that is left.
+	claim.Stated = min(time.Until(validUntil)+drift, claim.LeaseDuration)
 	removesMark := !validUntil.IsZero() && t.lease.mayBeMarked && t.lease.validUntil.Until() > 0
 	if removesMark {
-		t.setMark(pair.NoCopy)
+		t.setMark(orlease.NoCopy)
 	}
 	t.mu.Unlock()
 	if removesMark {
 		_ = writeLast(context.Background(), callTimeout(claim.LeaseDuration), func(ctx context.Context) error {
-			_, err := t.holding.Renew(ctx, claim) // after a failure the copy expires, which is enough for followers with OrLease
+			_, err := t.holding.Renew(ctx, claim) // After a failure the copy expires, which is enough for followers with OrLease.
 			return err
 		})
 	}

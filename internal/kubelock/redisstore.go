@@ -44,12 +44,12 @@ func (s redisStore) observe(ctx context.Context) (*observation, error) {
 	o := s.newObservation(h, t)
 	o.readAt = before
 	o.setExpiry(before, h.TTL)
-	s.noteHolder(o)
+	s.recordHolder(o)
 	return o, nil
 }
 
-// readHolder reads the lease. A lock delay needs a TTL, and client-go tells its own only when it tries to acquire. Until then that
-// of the holder counts.
+// readHolder reads the lease. A lock delay needs a TTL, and client-go tells its own only when it tries to acquire. Until then the
+// TTL of the holder counts.
 func (s redisStore) readHolder(ctx context.Context) (candidate.Holder, error) {
 	s.mu.Lock()
 	ttl := max(s.cfg.LeaseDuration, s.electorTTL, s.holderTTL)
@@ -71,9 +71,9 @@ func (o *observation) setExpiry(before time.Time, ttl time.Duration) {
 	o.minExpiry, o.expiry = before.Add(ttl), time.Now().Add(ttl)
 }
 
-// noteHolder remembers what o shows of the election, and completes o for client-go.
-func (s redisStore) noteHolder(o *observation) {
-	s.candidate.Observe(o.holder)
+// recordHolder remembers what o shows of the election, and completes o for client-go.
+func (s redisStore) recordHolder(o *observation) {
+	s.candidate.RecordLeader(o.holder)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.cfg.checkTTL(o.ttl) == nil {
@@ -105,13 +105,14 @@ func (s redisStore) observeVacancy(ctx context.Context, t *term) (*observation, 
 	return vacancy(transitions), nil
 }
 
-// awaitChange costs Redis one command per TTL while the holder renews its lease.
+// awaitChange costs Redis one command per TTL while the holder renews its lease. It reads at least once per LeaseDuration,
+// because somebody may delete a key with a long TTL without a release.
 func (s redisStore) awaitChange(ctx context.Context, w *redlock.Watch, o *observation) error {
-	w.Metadata = true // the leader's rank is there
+	w.Metadata = true // A change of the leader's rank must wake this follower.
 	w.Poll = max(o.ttl/pollsPerTTL, w.Poll)
 	rankCheck := s.candidate.RankCheckPeriod(o.holder)
 	for unchanged := true; unchanged; unchanged = time.Since(o.readAt) < rankCheck && s.refreshExpiry(ctx, o) {
-		if err := w.Wait(ctx, min(time.Until(o.expiry), s.longestWait(), rankCheck)); err != nil {
+		if err := w.Wait(ctx, min(time.Until(o.expiry), s.leaseDuration(), rankCheck)); err != nil {
 			return err
 		}
 	}
@@ -122,7 +123,7 @@ func (s redisStore) awaitChange(ctx context.Context, w *redlock.Watch, o *observ
 // lease was renewed before it could expire: only its holder can have done that.
 func (s redisStore) refreshExpiry(ctx context.Context, o *observation) bool {
 	if time.Now().Before(o.expiry) || time.Since(o.readAt) > maxUnread {
-		return false // the record has to be read
+		return false // The caller has to read the whole record.
 	}
 	before := time.Now()
 	left, err := s.cfg.Manager.TTL(ctx, s.candidate.Keys.Lease)
@@ -134,7 +135,7 @@ func (s redisStore) refreshExpiry(ctx context.Context, o *observation) bool {
 }
 
 func (s redisStore) acquire(ctx context.Context, attempt candidate.Attempt) (*term, error) {
-	bounded, cancel := context.WithTimeout(ctx, 2*callTimeout(attempt.LeaseDuration)) // for FenceFloor, and for Redis
+	bounded, cancel := context.WithTimeout(ctx, 2*callTimeout(attempt.LeaseDuration)) // FenceFloor and Redis each get one timeout.
 	defer cancel()
 	won, err := s.candidate.Acquire(bounded, attempt)
 	if s.cfg.FastHandover && redlock.DelayOf(err) > 0 {

@@ -14,12 +14,14 @@ import (
 // has stopped leading. Lock.mu guards its own fields.
 type term struct {
 	*candidate.Term
-	abandon func() // tells the store that the elector has stopped leading, unless the lease is released; may be nil
 
-	led       bool      // the elector has reported that it leads: a loss ends its work
-	unwatch   func()    // ends the watch for a loss, if led
-	renewedAt time.Time // when the lease was acquired or renewed
-	givesUpAt time.Time // the elector's RenewDeadline, while renewals fail
+	// abandon tells the store that the elector has stopped leading. It has no effect after a release, and may be nil.
+	abandon func()
+
+	led       bool      // The elector has reported that it leads, so a loss must end its work.
+	unwatch   func()    // unwatch ends the watch for a loss. It is set together with led.
+	renewedAt time.Time // The acquisition counts as the first renewal.
+	givesUpAt time.Time // While renewals fail, the elector gives up at this time. Otherwise the time is zero.
 }
 
 // held reports whether the lease of t is valid now. t may be nil.
@@ -41,15 +43,15 @@ func (l *Lock) currentTerm() *term {
 
 // beginTerm makes t the current term. The elector does not lead yet: a MultiLock needs another lease as well.
 func (l *Lock) beginTerm(t *term) {
-	l.candidate.Observe(t.Holder())
+	l.candidate.RecordLeader(t.Holder())
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.term, t.renewedAt = t, time.Now()
 }
 
-// noteLeading notes that the elector has reported that it leads, and watches for the loss of the lease, which may have happened
+// recordLeading records that the elector has reported that it leads, and watches for the loss of the lease, which may have happened
 // before the report.
-func (l *Lock) noteLeading() {
+func (l *Lock) recordLeading() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	t := l.term
@@ -64,8 +66,8 @@ func (l *Lock) noteLeading() {
 	}
 }
 
-// noteRenewal notes a renewal of t.
-func (l *Lock) noteRenewal(t *term) {
+// recordRenewal records a renewal of t.
+func (l *Lock) recordRenewal(t *term) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	t.renewedAt, t.givesUpAt = time.Now(), time.Time{}
@@ -116,7 +118,7 @@ func (l *Lock) endTerm(t *term, cause error) {
 	if t.led {
 		t.unwatch()
 		l.cancelContextsLocked(cause)
-		t.MarkReturned() // client-go tells no more of the work
+		t.MarkReturned() // client-go does not report when the work returns.
 		t.End()
 	}
 }
@@ -138,8 +140,8 @@ func (l *Lock) ReleaseStopped() {
 	}
 }
 
-// noteFailure notes that a call of Update with ctx has not renewed the current term.
-func (l *Lock) noteFailure(ctx context.Context) {
+// recordFailure records that a call of Update with ctx has not renewed the current term.
+func (l *Lock) recordFailure(ctx context.Context) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.term != nil {
@@ -163,7 +165,7 @@ func (l *Lock) awaitHealth(ctx context.Context) error {
 	select {
 	case <-l.candidate.Health.Recovered().Done():
 		return nil
-	case <-time.After(callTimeout(l.longestWait())):
+	case <-time.After(callTimeout(l.leaseDuration())):
 		return errNotFit
 	case <-ctx.Done():
 		return ctx.Err()

@@ -32,7 +32,7 @@ func (l *Lock) Update(ctx context.Context, ler rl.LeaderElectionRecord) error {
 	}
 	err := l.hold(ctx, ler)
 	if err != nil {
-		l.noteFailure(ctx)
+		l.recordFailure(ctx)
 	}
 	return err
 }
@@ -85,7 +85,7 @@ func (l *Lock) renew(ctx context.Context, t *term) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout(t.LeaseDuration()))
 	defer cancel()
 	err := t.Lease.Extend(ctx, t.LeaseDuration())
-	t.NoteRenewal(err)
+	t.RecordRenewal(err)
 	l.stepDownIfAsked(t)
 	if errors.Is(err, candidate.ErrSteppedDown) {
 		l.stepDown(t, err)
@@ -93,7 +93,7 @@ func (l *Lock) renew(ctx context.Context, t *term) error {
 	if err != nil {
 		return l.wrap("renewing", err)
 	}
-	l.noteRenewal(t)
+	l.recordRenewal(t)
 	return nil
 }
 
@@ -108,7 +108,7 @@ func (l *Lock) release(ctx context.Context) error {
 	if !t.held() || l.hasGivenUp(t) {
 		return nil
 	}
-	l.cancelContexts(t, redlock.ErrNotHeld) // before others can lead
+	l.cancelContexts(t, redlock.ErrNotHeld) // The work must be told before others can lead.
 	err := t.unlock(ctx)
 	l.endTerm(t, redlock.ErrNotHeld)
 	if errors.Is(err, redlock.ErrLockLost) || errors.Is(err, redlock.ErrInconclusive) || errors.Is(err, redlock.ErrClosed) {

@@ -8,9 +8,8 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
-// longPollSince returns what Get has reported last if Get should wait until that changes, and nil if Get should answer at once.
-// It is nil for a candidate that holds the lease, or has lost it and has not stopped leading yet; for another caller than the
-// last one, which does not know the leader yet; and for a caller that cannot be the elector.
+// longPollSince returns the last result of Get if this call should wait until that result changes, and otherwise nil. A call waits
+// only if it comes from the elector of a follower, and that elector already knows the leader.
 func (l *Lock) longPollSince(ctx context.Context) *observation {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -33,7 +32,7 @@ func (l *Lock) next(ctx context.Context, known *observation) (*observation, erro
 	w := l.cfg.Manager.Watch(l.candidate.Keys.Lease)
 	defer w.Close()
 	for {
-		o, err := l.store.observe(ctx) // after Watch, so that no release is missed
+		o, err := l.store.observe(ctx) // The read follows Watch, so that no release is missed.
 		switch {
 		case ctx.Err() != nil:
 			return known, nil
@@ -49,9 +48,8 @@ func (l *Lock) next(ctx context.Context, known *observation) (*observation, erro
 	}
 }
 
-// longestWait returns the time after which a follower reads the lease again at the latest: a key with a long TTL, or with none,
-// may be deleted without a release. client-go tells its LeaseDuration only when it tries to acquire.
-func (l *Lock) longestWait() time.Duration {
+// leaseDuration returns the best known LeaseDuration. client-go tells its own only when it first tries to acquire the lease.
+func (l *Lock) leaseDuration() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return cmp.Or(l.cfg.LeaseDuration, l.electorTTL, candidate.DefaultLeaseDuration)

@@ -38,7 +38,7 @@ func SendTo(logger logr.Logger, reportsOutages bool) {
 var aboutOutage = regexp.MustCompile(`failed to dial|discarding bad PubSub connection|^sentinel: .*failed`)
 
 type redisLogger struct {
-	standard *log.Logger // as go-redis has by default
+	standard *log.Logger // Until SendTo is called, lines go where go-redis would write them.
 }
 
 func (l redisLogger) Printf(_ context.Context, format string, v ...any) {

@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// Place says where the copy of a term is. A leader writes it on the Kubernetes Lease, and a follower's proof counts only there. Both
-// judge each node with Check, so a leader names a Place only while a follower could get its proof.
+// Place says where the copy of a term is. A leader writes it on the Kubernetes Lease, and a follower's vacancy check counts only
+// there. Both judge each node with Check, so a leader names a Place only while a vacancy check could pass.
 type Place struct {
 	// Servers are the run IDs of the leader's nodes. It is empty in a mark from before format 14.
 	Servers []string
 
-	// Quorum is on how many nodes the leader needs its copy. A proof needs at least as many.
+	// Quorum is on how many nodes the leader needs its copy. A vacancy check needs at least as many.
 	Quorum int
 
 	// Epoch is that of the term. Each renewal raises the counter to it, so a lower counter shows another database.

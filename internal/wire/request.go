@@ -24,20 +24,20 @@ type Request struct {
 	Place *Place
 
 	// Copy makes an acquisition store a term that the other store has decided. It may be nil.
-	Copy *Copy
+	Copy *CopyRequest
 
 	// KeepsTimer makes a release leave the timer running. Package redlock sets it for a copy that may have skipped a lock delay, for as
 	// long as that delay would have run: the delay may protect a leader of another cluster, or a later copy.
 	KeepsTimer bool
 }
 
-// Copy is the argument of copy.lua.
-type Copy struct {
+// CopyRequest is the argument of copy.lua.
+type CopyRequest struct {
 	Epoch uint64
 	Began time.Time // all copies of a term share an entry in the history
 
-	// IsProof says that no term has begun yet. The caller only wants to know that the last one has ended, so a lock delay refuses it.
-	IsProof bool
+	// IsVacancyCheck says that no term has begun yet. The caller only wants to know that the last one has ended, so a lock delay refuses it.
+	IsVacancyCheck bool
 }
 
 func (r Request) rank() string {

@@ -37,8 +37,8 @@ var (
 	MissingRights = load("7e69c9b34cdfc4e99e85cba8950417e6e5a7494f", "missing_rights")
 
 	delayedAcquire = load("40fd206b8c3a2b9ba946bab1ca20db1b11d4c1a9", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_acquire")
-	CopyTerm       = load("13850ece4684dd18bd29903f3cad4ff859cf56ac", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "copy")
-	RenewCopy      = load("1377426cb6004950a78c6bf52fa302bf569be1ad", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "renew_copy")
+	CopyTerm       = load("1cf5f41538adbf6411cb336eb61a884e044dd01f", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "copy")
+	RenewCopy      = load("9986a7662a9af178636fe29d0e564a57492f94c7", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "renew_copy")
 	delayedRelease = load("06a8a4736b74124cf7acf65b544a3a1631f12b4f", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_release")
 	delayedRead    = load("b489027f9841c721a0b8d376f01b31acfbc6c665", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "delayed_read")
 )

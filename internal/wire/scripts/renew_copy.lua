@@ -1,5 +1,5 @@
 -- renew.lua for the copy of a term. The keys are those of lib/node.lua, and the reply is a report.
--- It reads and writes what a proof would, so it fails where a follower could get none. The leader then removes its mark.
+-- It reads and writes what a follower's vacancy check would, so it fails where that check would. The leader then removes its mark.
 local token, ttl, epoch = unpack(ARGV)
 local caller = evidence(unpack(ARGV, 4))
 

@@ -3,7 +3,7 @@
 //
 //	go test -tags model ./test/model/twostores
 //
-// A present Pod has OrLease, and decides with package pair. A stock Pod has client-go's own Lease. An old Pod has a frozen copy of
+// A present Pod has OrLease, and decides with package orlease. A stock Pod has client-go's own Lease. An old Pod has a frozen copy of
 // OrLease at 74d4490. A Pod follows again when its term is over, so there is no bound on the number of terms.
 //
 // Time passes in ticks, with L = 2 and G = 4, and all clocks run at the same rate. A Pod may pause or stop between any two steps. Any
@@ -11,7 +11,7 @@
 // executed after its Pod has given up, a Redis that forgets and then has its lock delay, a second primary with a copy of the data,
 // a second cluster with the same key, and a deleted Lease.
 //
-// # What the model expects of the code around package pair
+// # What the model expects of the code around package orlease
 //
 // A search finds two leaders without any one of these:
 //   - A copy skips a lock delay, but does not end it. The delay goes on after the release of that copy.

@@ -2,9 +2,9 @@
 
 package twostores
 
-import "github.com/ndyakov/go-redlock/internal/pair"
+import "github.com/ndyakov/go-redlock/internal/orlease"
 
-// This file has the steps of a Pod with the present rule. Package pair makes its decisions.
+// This file has the steps of a Pod with the present rule. Package orlease makes its decisions.
 
 // followAsPresent lets a follower read either store, or act, in any order. That includes the order of the real code.
 func (t turn) followAsPresent() {
@@ -17,11 +17,11 @@ func (t turn) followAsPresent() {
 		t.call("reads Redis", readKey)
 	}
 	switch f := v.follower(); t.nextStep(f) {
-	case pair.Prove:
+	case orlease.CheckVacancy:
 		t.call("proves", prove)
-	case pair.Take:
+	case orlease.Take:
 		t.take(f)
-	case pair.Wait, pair.Write, pair.Ask: // the leader may stop at any time in any case
+	case orlease.Wait, orlease.Write, orlease.Ask: // the leader may stop at any time in any case
 	}
 	if t.fault == followerReleases && v.isHeld && v.unchanged >= leaseDuration {
 		t.release()
@@ -36,33 +36,33 @@ func (t turn) readLeaseAsPresent() {
 		read := view{version: latest, duration: l.duration, mark: l.mark}
 		read.isHeld = l.holder != nobody && l.holder != t.self
 		read.needsRedis = l.needsRedis && t.fault != ignoresNeedsRedis
-		f.NoteLease(read.lease())
+		f.RecordLease(read.lease())
 	case t.fault == missingIsFree:
-		f = pair.Follower{}
+		f = orlease.Follower{}
 		fallthrough
 	default:
-		f.NoteMissing(toDuration(leaseDuration))
+		f.RecordMissing(toDuration(leaseDuration))
 	}
 	if t.fault == proofSurvivesWrite && p.view.isProven {
-		f.IsProven = true
+		f.HasCopyEnded = true
 	}
 	p.view = viewOf(&f)
 	t.did("reads the Lease")
 }
 
-func (t *turn) nextStep(f pair.Follower) pair.Step {
+func (t *turn) nextStep(f orlease.Follower) orlease.Step {
 	if t.fault == takesEarly {
 		f.Pass(tick)
 	}
 	step := f.Next()
-	if t.fault == provesBeforeExpiry && step == pair.Wait && f.Lease.NeedsRedis && f.Redis == pair.Free {
-		return pair.Prove
+	if t.fault == provesBeforeExpiry && step == orlease.Wait && f.Lease.NeedsRedis && f.Redis == orlease.Free {
+		return orlease.CheckVacancy
 	}
 	return step
 }
 
 // take begins a term with the lowest epoch that the rule allows: Redis and the clock can only raise it.
-func (t turn) take(f pair.Follower) {
+func (t turn) take(f orlease.Follower) {
 	t.noteTakeover(f)
 	epoch := t.lease.epoch + 1
 	if t.fault == noFloor {
@@ -86,7 +86,7 @@ func (t turn) leadAsPresent() {
 }
 
 // theCopy is the copy that a leader holds. A mark of a lost copy counts as none, so one number is enough.
-const theCopy pair.Copy = 1
+const theCopy orlease.CopyID = 1
 
 func (t turn) renewLeaseAsPresent() {
 	p := t.me()
@@ -98,7 +98,7 @@ func (t turn) renewLeaseAsPresent() {
 	if p.epoch < t.lastEpoch {
 		t.broken = renewsLate
 	}
-	var known pair.Leader
+	var known orlease.Leader
 	if p.copyOn != noServer {
 		known.Held = theCopy
 	}
@@ -123,13 +123,13 @@ func (t *turn) showsLaterHolder() bool {
 	return t.lease.holder != t.self
 }
 
-func (t turn) writeMark(mark, marked pair.Copy) {
+func (t turn) writeMark(mark, marked orlease.CopyID) {
 	p := t.me()
 	l := lease{holder: t.self, duration: leaseDuration, epoch: p.epoch}
 	if mark != marked && t.fault != dropsMarkAfterWrite {
 		p.isMarked, p.markLeft = false, 0
 	}
-	if mark == pair.NoCopy {
+	if mark == orlease.NoCopy {
 		t.write("writes the Lease without a mark", renewLease, l)
 		return
 	}
@@ -170,12 +170,12 @@ func (t *turn) noteRedis(r request) {
 	if t.fault == provesOnAnyServer {
 		name = f.Lease.Server
 	}
-	if r.operation == prove || t.fault == otherTermProvesAtOnce && r.shows == pair.HasOther {
-		f.NoteProof(name)
+	if r.operation == prove || t.fault == otherTermProvesAtOnce && r.shows == orlease.HasOther {
+		f.RecordVacancy(name)
 	} else {
-		f.NoteRedis(r.shows, name)
+		f.RecordRedis(r.shows, name)
 	}
-	if r.operation == readKey && f.IsProven && !p.view.isProven {
+	if r.operation == readKey && f.HasCopyEnded && !p.view.isProven {
 		t.reached |= proofByOtherTerm
 	}
 	p.view = viewOf(&f)
@@ -193,6 +193,6 @@ func (t *turn) loseCopy(h holder) {
 	}
 }
 
-func (p *pod) validity() pair.Validity {
-	return pair.Validity{Lease: toDuration(p.leaseLeft), Mark: toDuration(p.markLeft), Copy: toDuration(p.redisLeft)}
+func (p *pod) validity() orlease.Validity {
+	return orlease.Validity{Lease: toDuration(p.leaseLeft), Mark: toDuration(p.markLeft), Copy: toDuration(p.redisLeft)}
 }

@@ -2,7 +2,7 @@
 
 package twostores
 
-import "github.com/ndyakov/go-redlock/internal/pair"
+import "github.com/ndyakov/go-redlock/internal/orlease"
 
 type operation uint8
 
@@ -31,8 +31,8 @@ type request struct {
 
 	lease lease // that it writes
 
-	server    serverID   // that it reaches
-	shows     pair.Redis // the answer to readKey
+	server    serverID      // that it reaches
+	shows     orlease.Redis // the answer to readKey
 	isRefused bool
 }
 
@@ -132,16 +132,16 @@ func (t *turn) execute(r *request) {
 }
 
 // classify returns what a read of the key shows. The Lease names a term by its epoch: an old follower may have replaced the name.
-func (t *turn) classify(h holder) pair.Redis {
+func (t *turn) classify(h holder) orlease.Redis {
 	switch {
 	case h == nobody:
-		return pair.Free
+		return orlease.Free
 	case h > maxPods:
-		return pair.HasOther
+		return orlease.HasOther
 	case t.pod(h).epoch == t.lease.epoch:
-		return pair.HasLeader
+		return orlease.HasLeader
 	default:
-		return pair.HasOther
+		return orlease.HasOther
 	}
 }
 

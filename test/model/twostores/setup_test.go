@@ -12,7 +12,7 @@ const (
 type kind uint8
 
 const (
-	present kind = iota // decides with package pair
+	present kind = iota // decides with package orlease
 	stock               // client-go's own Lease
 	old                 // OrLease at 74d4490
 )

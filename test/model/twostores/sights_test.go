@@ -2,7 +2,7 @@
 
 package twostores
 
-import "github.com/ndyakov/go-redlock/internal/pair"
+import "github.com/ndyakov/go-redlock/internal/orlease"
 
 // sights is a set of situations. A search that does not reach those that it is about proves too little.
 type sights uint16
@@ -55,7 +55,7 @@ func (t *turn) noteLeader(h holder) {
 	}
 }
 
-func (t *turn) noteTakeover(f pair.Follower) {
+func (t *turn) noteTakeover(f orlease.Follower) {
 	switch {
 	case !t.lease.exists && t.wasDeleted:
 		t.reached |= takeoverOfDeleted
@@ -63,7 +63,7 @@ func (t *turn) noteTakeover(f pair.Follower) {
 		t.reached |= takeoverFromOld
 	case !f.IsExpired():
 		t.reached |= takeoverByProof
-	case f.Lease.Server != "" && f.Lease.IsHeld && !f.IsProven:
+	case f.Lease.Server != "" && f.Lease.IsHeld && !f.HasCopyEnded:
 		t.reached |= takeoverByBound
 	}
 }

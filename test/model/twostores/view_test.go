@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ndyakov/go-redlock/internal/pair"
+	"github.com/ndyakov/go-redlock/internal/orlease"
 )
 
 const tick = time.Second
@@ -25,19 +25,19 @@ const (
 	notFound
 )
 
-// The names that package pair sees.
+// The names that package orlease sees.
 var (
 	versionNames = []string{neverRead: "", outdated: "outdated", latest: "latest", notFound: nameOfMissingVersion()}
 	serverNames  = []string{noServer: "", 1: "first", 2: "second"}
 )
 
 func nameOfMissingVersion() string {
-	var f pair.Follower
-	f.NoteMissing(0)
+	var f orlease.Follower
+	f.RecordMissing(0)
 	return f.Lease.Version
 }
 
-// view is a pair.Follower in a few bytes. It leaves out what only makes a follower wait or ask, because in the model a follower may
+// view is a orlease.Follower in a few bytes. It leaves out what only makes a follower wait or ask, because in the model a follower may
 // wait, and a leader may stop, at any time. Stock and old Pods use only version and unchanged.
 type view struct {
 	version    version
@@ -47,18 +47,18 @@ type view struct {
 	needsRedis bool
 
 	unchanged uint8
-	redis     pair.Redis
+	redis     orlease.Redis
 	otherFor  uint8
 	isProven  bool
 }
 
-func (v view) follower() pair.Follower {
-	f := pair.Follower{
-		Lease:     v.lease(),
-		Unchanged: toDuration(v.unchanged),
-		Redis:     v.redis,
-		OtherFor:  toDuration(v.otherFor),
-		IsProven:  v.isProven,
+func (v view) follower() orlease.Follower {
+	f := orlease.Follower{
+		Lease:        v.lease(),
+		Unchanged:    toDuration(v.unchanged),
+		Redis:        v.redis,
+		OtherFor:     toDuration(v.otherFor),
+		HasCopyEnded: v.isProven,
 	}
 	if v.version == outdated { // the worst that it may have been: the next read must reset it
 		f.Unchanged = toDuration(maxOutage)
@@ -66,8 +66,8 @@ func (v view) follower() pair.Follower {
 	return f
 }
 
-func (v view) lease() pair.Lease {
-	return pair.Lease{
+func (v view) lease() orlease.Lease {
+	return orlease.Lease{
 		Version:       versionNames[v.version],
 		IsHeld:        v.isHeld,
 		Duration:      toDuration(v.duration),
@@ -78,7 +78,7 @@ func (v view) lease() pair.Lease {
 }
 
 // viewOf cuts each duration at the longest one that it is compared with.
-func viewOf(f *pair.Follower) view {
+func viewOf(f *orlease.Follower) view {
 	return view{
 		version:    version(slices.Index(versionNames, f.Lease.Version)),
 		isHeld:     f.Lease.IsHeld,
@@ -88,7 +88,7 @@ func viewOf(f *pair.Follower) view {
 		unchanged:  min(toTicks(f.Unchanged), max(toTicks(f.Lease.Duration), leaseDuration)),
 		redis:      f.Redis,
 		otherFor:   min(toTicks(f.OtherFor), leaseDuration),
-		isProven:   f.IsProven,
+		isProven:   f.HasCopyEnded,
 	}
 }
 

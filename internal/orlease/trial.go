@@ -1,4 +1,4 @@
-package pair
+package orlease
 
 import "time"
 
@@ -9,7 +9,7 @@ import "time"
 // The zero Trial has not begun. A new version of the Lease ends it.
 type Trial struct {
 	Writes     int           // This many writes in a row were confirmed.
-	SinceFirst time.Duration // It counts from the sending of the first of them.
+	SinceFirst time.Duration // The time counts from when the first of those writes was sent.
 }
 
 // trialStart is for how long the API server must have shown an unchanged Lease. client-go's leader would have given up by then.

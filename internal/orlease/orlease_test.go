@@ -1,4 +1,4 @@
-package pair
+package orlease
 
 import (
 	"testing"
@@ -15,11 +15,11 @@ var (
 
 // poll reads both stores once per second, for d.
 func poll(f *Follower, d time.Duration, r Redis, server string) {
-	f.NoteRedis(r, server)
+	f.RecordRedis(r, server)
 	for ; d > 0; d -= time.Second {
 		f.Pass(time.Second)
-		f.NoteLease(f.Lease)
-		f.NoteRedis(r, server)
+		f.RecordLease(f.Lease)
+		f.RecordRedis(r, server)
 	}
 }
 
@@ -37,7 +37,7 @@ func TestFollowerTakesItsNextStep(t *testing.T) {
 		"Redis does not keep an expired Lease":     {lease: plain, after: short, redis: HasLeader, want: Take},
 		"a marked Lease is valid for longer":       {lease: marked, after: long - time.Second, want: Wait},
 		"a marked Lease expires":                   {lease: marked, after: long, want: Take},
-		"a free Redis needs a proof":               {lease: marked, after: short, redis: Free, server: "s", want: Prove},
+		"a free Redis needs a proof":               {lease: marked, after: short, redis: Free, server: "s", want: CheckVacancy},
 		"another server proves nothing":            {lease: marked, after: short, redis: Free, server: "t", proof: "t", want: Wait},
 		"a proof shortens the wait":                {lease: marked, after: short, proof: "s", want: Take},
 		"a proof does not end the wait":            {lease: marked, after: short - time.Second, proof: "s", want: Wait},
@@ -46,15 +46,15 @@ func TestFollowerTakesItsNextStep(t *testing.T) {
 		"a leader on Redis alone is tried":         {lease: marked, after: short, redis: HasLeader, server: "s", want: Write},
 		"an old leader may live on Redis for ever": {lease: old, after: 2 * long, want: Wait},
 		"an old leader may return to Redis":        {lease: old, after: short - time.Second, redis: Free, want: Wait},
-		"an old leader needs a proof":              {lease: old, after: short, redis: Free, want: Prove},
+		"an old leader needs a proof":              {lease: old, after: short, redis: Free, want: CheckVacancy},
 		"an old leader has no server":              {lease: old, after: short, proof: "t", want: Take},
 		"another term is no proof against it":      {lease: old, after: long, redis: HasOther, want: Wait},
 	} {
 		var f Follower
-		f.NoteLease(c.lease)
+		f.RecordLease(c.lease)
 		poll(&f, c.after, c.redis, c.server)
 		if c.proof != "" {
-			f.NoteProof(c.proof)
+			f.RecordVacancy(c.proof)
 		}
 		if got := f.Next(); got != c.want {
 			t.Errorf("%s: step %d, want %d", name, got, c.want)
@@ -64,7 +64,7 @@ func TestFollowerTakesItsNextStep(t *testing.T) {
 
 func TestFollowerAsksOnlyAfterTwoWritesBetweenWhichTheLeaderHadTime(t *testing.T) {
 	var f Follower
-	f.NoteLease(marked)
+	f.RecordLease(marked)
 	passes := func(d time.Duration) func() { return func() { poll(&f, d, HasLeader, "s") } }
 	confirmed, refused := func() { f.RecordWrite(true, 0) }, func() { f.RecordWrite(false, 0) }
 	for i, step := range []struct {
@@ -90,11 +90,11 @@ func TestFollowerAsksOnlyAfterTwoWritesBetweenWhichTheLeaderHadTime(t *testing.T
 func TestOutageCountsForADeadLeaderAndNotAgainstOneThatLives(t *testing.T) {
 	for lease, want := range map[Lease]Step{plain: Take, marked: Wait} {
 		var f Follower
-		f.NoteLease(lease)
-		f.NoteFailure()
+		f.RecordLease(lease)
+		f.RecordFailure()
 		f.Pass(time.Minute)
-		f.NoteLease(lease)
-		f.NoteRedis(HasLeader, "s")
+		f.RecordLease(lease)
+		f.RecordRedis(HasLeader, "s")
 		if got := f.Next(); got != want {
 			t.Errorf("%+v: step %d, want %d", lease, got, want)
 		}
@@ -103,22 +103,22 @@ func TestOutageCountsForADeadLeaderAndNotAgainstOneThatLives(t *testing.T) {
 
 func TestMissingLeaseIsFreeOnlyIfItWasNeverSeen(t *testing.T) {
 	var f Follower
-	if f.NoteMissing(short); f.Next() != Take {
+	if f.RecordMissing(short); f.Next() != Take {
 		t.Error("a new installation waits")
 	}
-	f.NoteLease(plain)
+	f.RecordLease(plain)
 	f.Pass(short)
-	if f.NoteMissing(short); f.Next() != Wait {
+	if f.RecordMissing(short); f.Next() != Wait {
 		t.Error("a deleted Lease is free at once")
 	}
 	f.Pass(short)
-	if f.NoteMissing(short); f.Next() != Take {
+	if f.RecordMissing(short); f.Next() != Take {
 		t.Error("a deleted Lease is never free")
 	}
 }
 
 func TestLeaderGivesUpASilentRedisOnlyWhileTheAPIServerAnswers(t *testing.T) {
-	for l, want := range map[Leader]Copy{
+	for l, want := range map[Leader]CopyID{
 		{Held: 1, RedisAnswers: true}:              1,
 		{Marked: 1, Held: 2, RedisAnswers: true}:   2,
 		{Marked: 1, Held: 1}:                       1,
