@@ -62,11 +62,11 @@ func WithRenewalTimer(observe func(time.Duration)) LockOption {
 	return func(o *lockOptions) { o.onRenewal = observe }
 }
 
-// WithFencingToken is WithQuorumFencing for one Redis only. With a Redlock Manager, whose nodes have no common counter, TryLock
-// and Lock return ErrFencingUnsupported.
+// WithFencingToken gives each lease a fencing token that is greater than all before, from the counter at counterKey. Never delete the
+// counter. On a Redis Cluster both keys need the same hash tag.
 //
-// Deprecated: Use [WithQuorumFencing], which does the same on one Redis, with the same counter and at the same cost, and also works
-// on Redlock.
+// It is for one Redis. With a Redlock Manager, whose nodes have no common counter, TryLock and Lock return ErrFencingUnsupported.
+// [WithQuorumFencing] works there too, and does the same as this option on one Redis.
 func WithFencingToken(counterKey string) LockOption {
 	return func(o *lockOptions) { o.counterKey, o.fenced = counterKey, true }
 }

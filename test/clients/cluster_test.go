@@ -145,7 +145,6 @@ func TestLeaseAndCounterInDifferentSlots(t *testing.T) {
 			continue
 		}
 		kinds[c.MasterOf(key) == c.MasterOf(counter)] = true
-		//lint:ignore SA1019 the deprecated name must keep working
 		for _, fencing := range []redlock.LockOption{redlock.WithFencingToken(counter), redlock.WithQuorumFencing(counter)} {
 			l := m.NewLock(key, fencing)
 			for name, call := range map[string]func(context.Context) error{"TryLock": l.TryLock, "Lock": l.Lock} {
