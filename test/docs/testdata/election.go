@@ -6,6 +6,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 	ctrl "sigs.k8s.io/controller-runtime"
 
+	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
@@ -17,4 +18,10 @@ var (
 	cluster       *rest.Config
 	options       ctrl.Options
 	electorConfig leaderelection.LeaderElectionConfig
+)
+
+// The README's job and lock continue its program, which declares these names.
+var (
+	leases *connect.Connection
+	err    error
 )
