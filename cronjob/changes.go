@@ -5,10 +5,10 @@ import (
 	"sync"
 )
 
-// changes passes the names of jobs to Config.OnChange, so that a slow one delays no run. A nil *changes drops them.
+// changes queues the names of jobs for Config.OnChange, so that a slow callback delays no run. A nil *changes drops the names.
 type changes struct {
 	onChange func(ctx context.Context, job string)
-	added    chan struct{} // holds a token when there are names
+	added    chan struct{}
 
 	mu    sync.Mutex
 	names map[string]struct{}
@@ -55,7 +55,7 @@ func (c *changes) take() map[string]struct{} {
 	return names
 }
 
-// signal puts a token into c, which has room for one, unless it holds one.
+// signal wakes the receiver of c without blocking. The channel must have a buffer of one.
 func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:

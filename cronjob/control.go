@@ -83,7 +83,7 @@ func (s *Scheduler) Forget(ctx context.Context, name string) error {
 	}
 	if err == nil {
 		settings := s.settings
-		settings.FenceFloor = nil // its resource may be gone, and nothing is written there
+		settings.FenceFloor = nil // The job's resource may be gone, and Forget writes nothing to that resource.
 		err = settings.NewJob(name, s.cfg.Logger).Delete(ctx)
 	}
 	if err != nil {
@@ -92,10 +92,10 @@ func (s *Scheduler) Forget(ctx context.Context, name string) error {
 	return nil
 }
 
-// workerEnds is ample for a worker that is not in a run.
-const workerEnds = time.Second
+// workerStopTimeout is how long Forget waits for a worker to stop. A worker that needs longer is taken to be in a run.
+const workerStopTimeout = time.Second
 
-// removeAndWait removes a job, and waits until this replica writes no more of its keys.
+// removeAndWait removes a job, and waits until this replica has stopped writing the job's keys.
 func (s *Scheduler) removeAndWait(ctx context.Context, name string) error {
 	w := s.remove(name)
 	if w == nil {
@@ -104,7 +104,7 @@ func (s *Scheduler) removeAndWait(ctx context.Context, name string) error {
 	select {
 	case <-w.ended:
 		return nil
-	case <-time.After(workerEnds):
+	case <-time.After(workerStopTimeout):
 		return ErrRunning
 	case <-ctx.Done():
 		return ctx.Err()

@@ -9,18 +9,20 @@ import (
 	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
-// version is a job as a call of Set has given it.
+// version is the Job from one call of Set.
 type version struct {
 	Job
-	at     time.Time     // when this replica got it
-	offset time.Duration // from a tick to its run
+	// at is when this replica got the version.
+	at time.Time
+	// offset is the delay from a tick to its run, which follows from Job.Spread.
+	offset time.Duration
 
-	// scheduledAt identifies the version in the record, and orders it among the versions of all replicas. It is less than a millisecond
-	// after at, and differs between replicas whose clocks show the same time. Otherwise each would take the other's schedule for its own.
+	// scheduledAt identifies the version in the record, and orders the versions of all replicas. It lies up to 1ms after at, by a
+	// hash of the identity. Otherwise two replicas that call Set at one instant would confuse their schedules.
 	scheduledAt time.Time
 }
 
-// newVersion returns a replica's version of the job whose name, with the namespace, is fullName.
+// newVersion returns this replica's version of a job. fullName includes the namespace.
 func newVersion(j Job, fullName, identity string, at time.Time) version {
 	v := version{Job: j, at: at, scheduledAt: at.Add(hashToDuration(identity, time.Millisecond))}
 	if j.Spread > 0 {
@@ -41,7 +43,7 @@ func (j *Job) next(t time.Time) time.Time {
 	return tick
 }
 
-// nextOrFault is next, and also tells a Schedule that is broken from one that has ended.
+// nextOrFault returns the first tick after t, or the zero Time. If the Schedule is broken, fault says how.
 func (j *Job) nextOrFault(t time.Time) (tick time.Time, fault string) {
 	t = t.Round(0).In(j.TimeZone)
 	if tick = j.Schedule.Next(t); tick.IsZero() || tick.After(t) {
@@ -72,22 +74,23 @@ func (j *Job) previous(t time.Time) time.Time {
 	return last
 }
 
-// isAfter reports whether r is of a former job with the same name.
+// isAfter reports whether r belongs to a former job with the same name.
 func (j *Job) isAfter(r runs.LastRun) bool { return r.Through.Before(j.Since) }
 
-// hasNextTick reports whether r has the next tick of this schedule. Schedules cannot be compared in any other way.
+// hasNextTick reports whether the job's Schedule gives the same next tick as r. Schedules cannot be compared in any other way.
 func (j *Job) hasNextTick(r runs.LastRun) bool {
 	tick, fault := j.nextOrFault(r.Through)
 	return r.Next.Equal(tick) && (r.Fault == "") == (fault == "")
 }
 
-// agrees reports whether v is in force in r. It is if v has stored the next tick, even if its Schedule gives another one each time.
+// agrees reports whether r has the schedule of v. A next tick that v has stored itself always matches, even if the Schedule gives a
+// different answer on each call.
 func (v *version) agrees(r runs.LastRun) bool {
 	return r.Suspend == v.Suspend && r.Offset == v.offset && (r.ScheduledAt.Equal(v.scheduledAt) || v.hasNextTick(r))
 }
 
-// mergeEdits returns the versions without the edits that move no tick: those take the place of the version before, and keep its time.
-// So setting the same job again changes nothing. through is that of the record.
+// mergeEdits merges each edit that moves no tick into the version before it, which keeps its time. So setting the same job again changes
+// nothing. through is the Through of the record.
 func mergeEdits(versions []version, through time.Time) []version {
 	if len(versions) == 1 {
 		return versions
@@ -108,10 +111,10 @@ func mergeEdits(versions []version, through time.Time) []version {
 	return merged
 }
 
-// maxCompared bounds the ticks by which two versions are compared.
+// maxCompared limits the number of ticks by which two versions are compared.
 const maxCompared = 1000
 
-// continues reports whether v has the ticks of former, from a time up to the first one after the edit.
+// continues reports whether v and former have the same ticks, between from and the first tick after the edit.
 func (v *version) continues(former *version, from time.Time) bool {
 	if v.Suspend != former.Suspend || v.offset != former.offset || !v.Since.Equal(former.Since) {
 		return false
@@ -135,7 +138,7 @@ func (l *ledger) applyEdits(versions []version) {
 		switch v := &versions[i]; {
 		case l.Through.IsZero() || v.isAfter(l.LastRun):
 			l.beginJob(v)
-		case l.ScheduledAt.IsZero(): // a command or an early format has written the record, without a next tick
+		case l.ScheduledAt.IsZero(): // A command or an early format has written the record without a next tick.
 			l.setSchedule(v)
 		case !v.scheduledAt.After(l.ScheduledAt):
 		case i > 0 && versions[i-1].agrees(l.LastRun):
@@ -146,8 +149,8 @@ func (l *ledger) applyEdits(versions []version) {
 	}
 }
 
-// beginJob replaces the record with that of a new job. Its ticks count from its Since only while it is young: an older job may have
-// run ticks that Redis has lost.
+// beginJob starts a new record. The ticks count from Job.Since only if Since is within the StartingDeadline. An older job may already have
+// run ticks whose record Redis has lost.
 func (l *ledger) beginJob(v *version) {
 	origin := runs.Latest(v.Since.Round(0), runs.Earliest(runs.Latest(v.at, l.Forgotten.At), l.now))
 	if origin.Sub(v.Since) < v.StartingDeadline && !l.Forgotten.At.After(v.Since) {
@@ -157,9 +160,10 @@ func (l *ledger) beginJob(v *version) {
 	l.setSchedule(v)
 }
 
-// changeSchedule lets v take the place of former at a time. former is nil if this replica has never had it.
+// changeSchedule switches from the schedule of former to the schedule of v, at the given time. former is nil if this replica never had the
+// stored schedule.
 func (l *ledger) changeSchedule(former, v *version, at time.Time) {
-	at = runs.Earliest(at, l.now) // the clock may have been set back
+	at = runs.Earliest(at, l.now) // The clock may have been set back.
 	if former == nil && v.hasNextTick(l.LastRun) {
 		former = v
 	}
@@ -170,11 +174,11 @@ func (l *ledger) changeSchedule(former, v *version, at time.Time) {
 	l.setSchedule(v)
 }
 
-// setSchedule gives the record the tick of v that follows Through.
+// setSchedule stores the schedule of v in the record. Next becomes the first tick of v after Through.
 func (l *ledger) setSchedule(v *version) {
 	l.Next, l.Fault = v.nextOrFault(l.Through)
 	l.Offset, l.Zone, l.ScheduledAt, l.AskedAt = v.offset, v.zone(l.now), v.scheduledAt, time.Time{}
-	l.Since = runs.Latest(l.Since, v.Since.Round(0)) // this replica may still have a former job
+	l.Since = runs.Latest(l.Since, v.Since.Round(0)) // Since never goes back, even if this replica still has a former job.
 	if l.Suspend = v.Suspend; l.Suspend {
 		l.Waiting = time.Time{}
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
-// ledger is a record while decide brings it up to date.
+// ledger is the working copy of the record that decide brings up to date.
 type ledger struct {
 	runs.LastRun
 	isChanged bool
@@ -15,7 +15,8 @@ type ledger struct {
 
 	requests runs.Control
 	now      time.Time
-	oldest   time.Time // ticks before this time are too late to begin
+	// oldest is the earliest tick that may still begin.
+	oldest time.Time
 }
 
 func openLedger(f facts, job *version, now time.Time) ledger {
@@ -23,22 +24,22 @@ func openLedger(f facts, job *version, now time.Time) ledger {
 	r.Since = runs.Latest(r.Since, job.Since)
 	return ledger{
 		LastRun: f.record, isChanged: f.lost != nil, requests: f.requests.For(r),
-		now: now, oldest: now.Add(-job.offset).Add(-job.StartingDeadline).Add(-f.excused),
+		now: now, oldest: now.Add(-job.offset).Add(-job.StartingDeadline).Add(-f.extension),
 	}
 }
 
-// maxCounted bounds the ticks that are passed one by one, apart from those within the StartingDeadline.
+// maxCounted limits how many ticks passTicks counts one by one. After that many, passTicks jumps to the ticks that may still begin.
 const maxCounted = 10_000
 
-// passTicks accounts for the ticks up to a time. The ticks that follow Next are those of v, or unknown if v is nil.
+// passTicks accounts for the ticks up to until. v gives the ticks after Next. If v is nil, only Next is accounted for.
 func (l *ledger) passTicks(v *version, until time.Time) {
 	for n := 0; !l.Next.IsZero() && !l.Next.After(until); n++ {
 		tick := l.Next
 		if far := runs.Earliest(l.oldest, until); n == maxCounted && tick.Before(far) {
-			tick = tick.Add((far.Sub(tick) - 1).Truncate(tick.Sub(l.Through))) // keeps the phase of an interval
+			tick = tick.Add((far.Sub(tick) - 1).Truncate(tick.Sub(l.Through))) // A jump by whole intervals does not shift the ticks.
 		}
 		if l.isSuspendedAt(tick) {
-			l.Waiting = time.Time{} // a suspension also skips the tick that waits when it begins
+			l.Waiting = time.Time{} // A suspension also skips a tick that was already waiting.
 		} else {
 			l.missWaitingTick()
 			l.Waiting = tick
@@ -57,7 +58,7 @@ func (l *ledger) missWaitingTick() {
 	}
 }
 
-// passDueTicks accounts for the ticks that are due by now. It returns the one that should run, or the zero Time.
+// passDueTicks accounts for the ticks that are due by now. It returns the tick that should run, or the zero Time.
 func (l *ledger) passDueTicks(job *version) time.Time {
 	due := l.now.Add(-job.offset)
 	l.catchUp(job, due)
@@ -70,7 +71,7 @@ func (l *ledger) passDueTicks(job *version) time.Time {
 	return l.Waiting
 }
 
-// catchUp is passTicks for the job whose schedule is in force.
+// catchUp accounts for the ticks up to until, and stores the next tick. The schedule of job must be in force.
 func (l *ledger) catchUp(job *version, until time.Time) {
 	before := l.Through
 	if l.passTicks(job, until); l.Through.After(before) {
@@ -100,7 +101,7 @@ func (l *ledger) isSuspendedAt(tick time.Time) bool {
 	}
 }
 
-// applySuspension records the latest Suspend or Resume. It takes effect now at the latest, whatever the clock of its sender says.
+// applySuspension records the latest Suspend or Resume. The request takes effect now at the latest, even if its sender's clock is ahead.
 func (l *ledger) applySuspension(job *version) {
 	latest := l.requests.Suspension
 	if !latest.ChangedAt.After(l.Suspension.ChangedAt) {
@@ -113,9 +114,9 @@ func (l *ledger) applySuspension(job *version) {
 	l.Suspension, l.isChanged = latest, true
 }
 
-// endOfPatience returns until when a run without an end is left alone. The time doubles with each takeover, because the job may be
-// what kills its processes.
-func (l *ledger) endOfPatience(job *version, leaseDuration time.Duration) time.Time {
+// endOfBackoff returns the earliest time at which a run without an outcome may be taken over or given up. The backoff doubles with each
+// takeover, because the job itself may be killing its processes.
+func (l *ledger) endOfBackoff(job *version, leaseDuration time.Duration) time.Time {
 	switch takeovers := l.Takeovers(); {
 	case l.HasStopped():
 		return l.now
@@ -126,7 +127,7 @@ func (l *ledger) endOfPatience(job *version, leaseDuration time.Duration) time.T
 	}
 }
 
-// endOfWait returns the end of a wait, which a clock that has been set back does not prolong without bound.
+// endOfWait returns began plus wait. It returns now if the clock has been set back so far that the wait would at least double.
 func endOfWait(began time.Time, wait time.Duration, now time.Time) time.Time {
 	if began.Sub(now) >= wait {
 		return now
@@ -139,7 +140,7 @@ func shortPause(leaseDuration time.Duration) time.Duration { return leaseDuratio
 
 var errAbandoned = errors.New("its process died, stopped or lost the lease, and the tick is not taken over again")
 
-// mayTakeOver reports whether the tick of a run without an end gets another run.
+// mayTakeOver reports whether the tick of an interrupted run gets another run.
 func (l *ledger) mayTakeOver(job *version) bool {
 	next := l.tickDue()
 	isOutdated := l.Tick.Before(l.oldest) && !next.IsZero() && !next.After(l.now)
@@ -164,7 +165,7 @@ func (l *ledger) cancelRun() {
 	l.RetryAt, l.isChanged = time.Time{}, true
 }
 
-// finish returns r with the result of its run, and with the time of a retry if it gets one.
+// finish returns r with the result of its run. It sets RetryAt if the run has failed and a retry is left.
 func (j *Job) finish(r runs.LastRun, result error, now time.Time) runs.LastRun {
 	r = r.Finish(result, now)
 	if r.Outcome == runs.Failed && r.Retried < j.Retries {

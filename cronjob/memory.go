@@ -6,19 +6,27 @@ import (
 	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
-// memory is what a replica knows of Redis. It outlasts a loss of data, and then replaces what was lost.
+// memory is what a replica remembers of a job's keys. If Redis loses data, the replica restores the keys from this memory.
 type memory struct {
-	record     runs.LastRun  // the latest that this replica has read or made
-	lost       *runs.LastRun // the older record that Redis has instead, or nil
-	quietSince time.Time     // when the schedule in record last showed a sign of life, or was asked for one
-	held       uint64        // the fencing token of the lease, as far as it is known
+	// record is the latest record that this replica has read or made.
+	record runs.LastRun
+	// lost is nil unless Redis lacks the latest record. It then points to the older record that Redis has.
+	lost *runs.LastRun
+	// quietSince is when this replica last saw the record get a new schedule, tick, question or answer. See rollout.go.
+	quietSince time.Time
+	// held is the last known fencing token of the lease, or 0.
+	held uint64
 
-	requests runs.Control // the latest of each
-	control  runs.Control // as Redis has it
+	// requests has the latest request of each kind, even if Redis has lost that request.
+	requests runs.Control
+	// control has the requests as Redis stores them.
+	control runs.Control
 
-	hasRead      bool
-	mayRequest   bool // the Redis user has the right to read the Control
-	sawForgotten bool // the job was forgotten while this replica had it
+	hasRead bool
+	// mayRequest means that the Redis user has the right to read the Control.
+	mayRequest bool
+	// sawForgotten means that the job was forgotten while this replica had the job.
+	sawForgotten bool
 }
 
 // stored returns what Redis has.
@@ -29,9 +37,9 @@ func (m *memory) stored() runs.State {
 	return runs.State{Record: m.record, Control: m.control}
 }
 
-// learn takes a record that has been read. It returns the ticks that nobody has accounted for, because Redis had lost the record and
-// another replica has taken the job for new.
-func (m *memory) learn(stored runs.LastRun, job *version, now time.Time) (skipped ledger) {
+// observe merges a record that was read from Redis into the memory. If Redis lost the record and another replica began the job anew, nobody
+// has accounted for the ticks in between. observe returns those ticks as missed.
+func (m *memory) observe(stored runs.LastRun, job *version, now time.Time) (skipped ledger) {
 	if stored.Forgotten.At.After(m.record.Forgotten.At) {
 		m.record, m.sawForgotten = runs.LastRun{Forgotten: stored.Forgotten}, m.hasRead
 	}
@@ -46,12 +54,12 @@ func (m *memory) learn(stored runs.LastRun, job *version, now time.Time) (skippe
 		skipped.passTicks(job, stored.Created)
 		skipped.missWaitingTick()
 	}
-	stored.Forgotten = m.record.Forgotten // formats before 11 drop it
+	stored.Forgotten = m.record.Forgotten // Formats before 11 drop this field.
 	m.adopt(stored, now)
 	return skipped
 }
 
-// adopt takes a record that Redis has.
+// adopt makes r the latest record, and assumes that Redis has r too.
 func (m *memory) adopt(r runs.LastRun, now time.Time) {
 	former := &m.record
 	isQuiet := r.ScheduledAt.Equal(former.ScheduledAt) && r.Through.Equal(former.Through) &&
@@ -68,18 +76,19 @@ func (m *memory) adopt(r runs.LastRun, now time.Time) {
 	m.record, m.lost = r, nil
 }
 
-// learnControl takes a Control that has been read.
-func (m *memory) learnControl(c runs.Control) {
+// observeControl merges a Control that was read from Redis into the memory.
+func (m *memory) observeControl(c runs.Control) {
 	m.control, m.requests, m.mayRequest = c, m.requests.Merge(c), true
 }
 
-// hasDeleted reports whether another replica has forgotten the job because what it stands for is gone, and nobody has set it anew.
+// hasDeleted reports whether another replica has ended the job with Scheduler.Forget, and nobody has set the job anew. Only a job with a
+// Since ends in this way.
 func (m *memory) hasDeleted(job *version) bool {
 	since := m.record.Forgotten.Since
 	return m.sawForgotten && m.record.IsEmpty() && !since.IsZero() && !job.Since.After(since)
 }
 
-// isAhead reports whether a knows more than b.
+// isAhead reports whether record a is more up to date than record b.
 func isAhead(a, b runs.LastRun) bool {
 	switch aRuns, bRuns := a.Outcome == runs.Running, b.Outcome == runs.Running; {
 	case isRecreated(b, a):
@@ -88,7 +97,7 @@ func isAhead(a, b runs.LastRun) bool {
 		return false
 	case !a.Through.Equal(b.Through):
 		return a.Through.After(b.Through)
-	case !a.Tick.Equal(b.Tick): // a triggered run, or that of a tick that has waited
+	case !a.Tick.Equal(b.Tick): // Triggered runs and runs of a Waiting tick do not move Through.
 		return a.Fence > b.Fence && a.Start.After(b.Start)
 	case aRuns && !b.IsUnfinished() || bRuns && !a.IsUnfinished():
 		return bRuns
@@ -99,12 +108,12 @@ func isAhead(a, b runs.LastRun) bool {
 	}
 }
 
-// isRecreated reports whether a newcomer has made r because Redis had lost former, and no tick has passed in it since.
+// isRecreated reports whether a new replica created r because Redis had lost former. It is false once r has a run or a missed tick.
 func isRecreated(r, former runs.LastRun) bool {
 	return r.Outcome == "" && r.LastMissed.IsZero() && isSameJob(r, former) && r.Created.After(former.Created)
 }
 
-// isSameJob reports whether r is for the same job as former, and not for a later one with its name.
+// isSameJob reports whether r belongs to the same job as former, and not to a later job with the same name.
 func isSameJob(r, former runs.LastRun) bool {
 	return !former.Through.IsZero() && !r.Since.After(former.Through)
 }

@@ -11,16 +11,18 @@ import (
 
 // counts are the values of a job's metrics.
 type counts struct {
-	gauges         atomic.Pointer[gauges] // nil before the first plan
+	gauges         atomic.Pointer[gauges]
 	missed, failed atomic.Int64
-	stoppingSince  atomic.Pointer[time.Time] // nil unless a run has outlived its context
+	// stoppingSince is when the context of the current run ended. It is nil unless a run has outlived its context.
+	stoppingSince atomic.Pointer[time.Time]
 }
 
 // gauges are the values that follow from a plan.
 type gauges struct {
-	lastSuccess int64 // in seconds since 1970
+	// lastSuccess is a Unix time in seconds.
+	lastSuccess int64
 	lateness    time.Duration
-	tickDue     time.Time // zero if there is none
+	tickDue     time.Time
 	isSuspended bool
 	reason      runs.Reason
 }

@@ -11,24 +11,27 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// obstacles is what a worker has met since its last attempt that succeeded.
+// obstacles records why a worker's attempts fail, and when to retry. A successful attempt resets all fields.
 type obstacles struct {
-	err      error // of the last attempt
+	err      error
 	attempts int
 	retryAt  time.Time
-	editedAt time.Time // the time of the version for which the last attempt was made
+	// editedAt identifies the version of the job that the last attempt used.
+	editedAt time.Time
 
-	delayEnds  time.Time // of the lock delay, as far as it is excused
+	// delayEnds is the end of the lock delay by which the StartingDeadline has been extended so far.
+	delayEnds  time.Time
 	takenSince time.Time
-	stranger   *candidate.Holder // that had recorded no run at the last look
+	// otherHolder is the last observed holder of the lease that had recorded no run.
+	otherHolder *candidate.Holder
 
 	yield yield
 }
 
 func (o *obstacles) isRetrying() bool { return o.err != nil }
 
-// isPausing reports whether it is too early for the next attempt. News and edits end the pause only of a worker that waits for the
-// lease: after other errors, its own release would wake it again and again.
+// isPausing reports whether it is too early for the next attempt. A notice or an edit ends the pause only if the worker waits for the
+// lease. After any other error, the notice of the worker's own release would cause a busy loop.
 func (o *obstacles) isPausing(p plan, hasNews bool) bool {
 	isEdited := !p.job().at.Equal(o.editedAt)
 	return time.Now().Before(o.retryAt) && !(isRefusal(o.err) && (hasNews || isEdited))
@@ -37,19 +40,19 @@ func (o *obstacles) isPausing(p plan, hasNews bool) bool {
 // isRefusal reports whether err only says that the lease is not free.
 func isRefusal(err error) bool { return err == errBusy || candidate.IsContended(err) }
 
-// noteAttempt takes the result of an attempt. After an error it tells decide the obstacle, and begins a pause.
-func (w *worker) noteAttempt(ctx context.Context, err error) {
+// recordAttempt records the result of an attempt. After an error, it adds the obstacle to the facts and sets the time of the retry.
+func (w *worker) recordAttempt(ctx context.Context, err error) {
 	if err == nil || ctx.Err() != nil {
 		w.obstacles = obstacles{}
-		w.update(func(f *facts) { f.obstacle, f.excused = runs.Problem{}, 0 })
+		w.update(func(f *facts) { f.obstacle, f.extension = runs.Problem{}, 0 })
 		return
 	}
 	if candidate.IsClosed(err) {
 		w.session.stop(err)
 	}
 	o := &w.obstacles
-	obstacle, excused := w.explain(ctx, err), o.excuse(redlock.DelayOf(err), shortPause(w.s.cfg.LeaseDuration))
-	w.update(func(f *facts) { f.obstacle, f.excused = obstacle, f.excused+excused })
+	obstacle, extension := w.explain(ctx, err), o.extendDeadline(redlock.DelayOf(err), shortPause(w.s.cfg.LeaseDuration))
+	w.update(func(f *facts) { f.obstacle, f.extension = obstacle, f.extension+extension })
 
 	p := w.plan()
 	pause := backoff.Jittered(min(shortPause(w.s.cfg.LeaseDuration)<<min(o.attempts, 3), p.job().StartingDeadline/4))
@@ -62,8 +65,9 @@ func (w *worker) noteAttempt(ctx context.Context, err error) {
 	o.attempts++
 }
 
-// excuse takes the rest of a lock delay, or 0. It returns by how much that outlasts what has been excused before.
-func (o *obstacles) excuse(delay, margin time.Duration) time.Duration {
+// extendDeadline returns how much a lock delay extends the StartingDeadline, beyond what earlier calls have returned. delay is the
+// remaining time of the lock delay, or 0.
+func (o *obstacles) extendDeadline(delay, margin time.Duration) time.Duration {
 	now := time.Now()
 	from, ends := runs.Latest(o.delayEnds, now), now.Add(delay+margin)
 	if delay == 0 || !ends.After(from) {
@@ -73,7 +77,7 @@ func (o *obstacles) excuse(delay, margin time.Duration) time.Duration {
 	return ends.Sub(from)
 }
 
-// explain returns the obstacle that an attempt has met. There is none if the job only waits for a run.
+// explain turns the error of an attempt into a Problem. Waiting for another replica's run is no Problem.
 func (w *worker) explain(ctx context.Context, err error) runs.Problem {
 	switch {
 	case err == errBusy:
@@ -82,7 +86,7 @@ func (w *worker) explain(ctx context.Context, err error) runs.Problem {
 		return runs.Problem{Reason: runs.ReasonLockDelay, Text: "the run waits for the end of a lock delay, " +
 			"because Redis has restarted, or is Volatile and does not know the job yet"}
 	case candidate.IsContended(err):
-		return w.findStranger(ctx)
+		return w.findOtherHolder(ctx)
 	case candidate.IsOfFenceFloor(err):
 		return runs.Problem{Reason: runs.ReasonFenceFloor, Text: "Config.FenceFloor fails: the log has its error"}
 	default:
@@ -90,8 +94,8 @@ func (w *worker) explain(ctx context.Context, err error) runs.Problem {
 	}
 }
 
-// findStranger returns an obstacle if the lease has stayed with a holder that is not running the job.
-func (w *worker) findStranger(ctx context.Context) runs.Problem {
+// findOtherHolder returns a Problem if the lease stays with a holder that does not run the job, such as the leader of an election.
+func (w *worker) findOtherHolder(ctx context.Context) runs.Problem {
 	o := &w.obstacles
 	if o.takenSince.IsZero() {
 		o.takenSince = time.Now()
@@ -103,8 +107,8 @@ func (w *worker) findStranger(ctx context.Context) runs.Problem {
 	if err != nil || !h.Held() || h.Epoch != 0 && h.Epoch == w.snapshot().record.Fence {
 		return runs.Problem{}
 	}
-	if o.stranger == nil || !h.SameTerm(*o.stranger) { // it may be about to record a run
-		o.stranger = &h
+	if o.otherHolder == nil || !h.SameTerm(*o.otherHolder) { // A new holder may be about to record its run.
+		o.otherHolder = &h
 		return runs.Problem{}
 	}
 	return runs.Problem{Reason: runs.ReasonElection, Text: fmt.Sprintf(

@@ -93,12 +93,13 @@ func parseFields(text string, words []string) (Schedule, error) {
 	return c, nil
 }
 
-// cronField checks a field before the library reads it. The library passes over some mistakes, such as "9," and "*-5", and its
+// cronField checks a field before the library robfig/cron parses it. The library accepts some mistakes, such as "9," and "*-5", and its
 // errors give no remedy.
 type cronField struct {
 	name     string
 	min, max int
-	names    []string // of the values from min on
+	// names has the name of each value, starting with min.
+	names []string
 }
 
 const dayOfWeek = "day of week"
@@ -180,7 +181,7 @@ func (f cronField) value(text string) (_ int, isValid bool) {
 	return n, isNumber && f.min <= n && n <= f.max
 }
 
-// values says what the field takes.
+// values describes the valid values of the field, for an error message.
 func (f cronField) values() string {
 	numbers := fmt.Sprintf("numbers from %d to %d", f.min, f.max)
 	if len(f.names) == 0 {
@@ -189,7 +190,7 @@ func (f cronField) values() string {
 	return fmt.Sprintf("%s, or names from %s to %s", numbers, f.names[0], f.names[len(f.names)-1])
 }
 
-// wholeNumber takes only digits, and few enough that a sum of two results fits an int.
+// wholeNumber parses a number without a sign. The limit of 30 bits lets the sum of two results fit an int.
 func wholeNumber(text string) (_ int, isNumber bool) {
 	n, err := strconv.ParseUint(text, 10, 30)
 	return int(n), err == nil
@@ -204,12 +205,13 @@ func daysToSunday(first, step int) string {
 	return strings.Join(days, ",")
 }
 
-// calendar is the Schedule of five fields or a macro. In a zone with daylight saving time the library loses and doubles ticks. So it
-// only finds readings: what a clock on the wall shows, held as a Time in UTC. calendar finds the instants that they stand for.
+// calendar is the Schedule of five fields or a macro. The library loses and doubles ticks in a zone with daylight saving time, so calendar
+// asks it only for readings. A reading is what a wall clock shows, held as a Time in UTC. calendar converts readings to instants.
 type calendar struct {
-	text         string
-	readings     *cron.SpecSchedule
-	followsClock bool // a skipped reading has no tick, and a repeated one has two
+	text     string
+	readings *cron.SpecSchedule
+	// followsClock means that a skipped reading has no tick, and that a repeated reading has two ticks.
+	followsClock bool
 }
 
 // newCalendar gives the library the standard form of text, which must have neither a zone nor @every.
@@ -233,10 +235,10 @@ func (c calendar) Next(t time.Time) time.Time {
 	// If the clock is about to go back, readings that have passed come again.
 	setBack := max(0, utcOffset(t, zone)-utcOffset(t.Add(clockChangeReach), zone))
 	from := t.UTC().Add(utcOffset(t.Add(setBack), zone))
-	// A zone could skip every reading of a schedule.
+	// The search needs a limit, because a zone could skip every reading of a schedule.
 	limit := from.AddDate(100, 0, 0)
 
-	var repeat time.Time // the earliest tick after t whose reading has passed once
+	var repeat time.Time // repeat is the earliest tick after t at which the clock shows a reading for the second time.
 	for reading := c.nextReading(from); !reading.IsZero() && reading.Before(limit); reading = c.nextReading(reading) {
 		first, last, isSkipped := instantsOf(reading, zone)
 		switch {
@@ -264,8 +266,8 @@ func (c calendar) nextReading(after time.Time) time.Time {
 // clockChangeReach is more than any offset from UTC, and less than half the time between two changes of a zone's clocks.
 const clockChangeReach = 24 * time.Hour
 
-// instantsOf returns the first and the last time at which the clocks of a zone show a reading. If they skip it, both are the time of
-// their jump. time.Date does not serve, because it leaves open which instant it picks.
+// instantsOf returns the first and the last time at which the clocks of a zone show a reading. If the clocks skip the reading, both results
+// are the time of the jump. time.Date is of no use here, because it does not define which instant it picks.
 func instantsOf(reading time.Time, zone *time.Location) (first, last time.Time, isSkipped bool) {
 	oldOffset := utcOffset(reading.Add(-clockChangeReach), zone)
 	newOffset := utcOffset(reading.Add(clockChangeReach), zone)

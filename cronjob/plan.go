@@ -14,56 +14,69 @@ import (
 // the last of them may still be Waiting for its run. The record also has the tick that comes next, and so tells all replicas which
 // schedule is in force.
 //
-// decide moves Through forward, one tick after the other. A tick that falls into a suspension is skipped. Any other tick becomes
-// the Waiting one. There is only one of those, so the tick that it replaces is missed. decide works in three steps:
+// decide moves Through forward, tick by tick. A tick that falls into a suspension is skipped. Any other tick becomes the Waiting tick. Only
+// one tick can wait, so a tick that was waiting before is missed. decide works in three steps:
 //
 //  1. It applies the edits of the job, each at the time when it was made. Ticks before an edit belong to the former schedule, and
 //     later ones to the new schedule, however late the record is written. See edits.go. If a newer replica has stored another
-//     schedule, this replica follows that one for as long as the newer replica lives. See rollout.go.
+//     schedule, this replica follows that schedule for as long as the newer replica lives. See rollout.go.
 //  2. It applies the latest Suspend or Resume in the same way. The result is the record that Status shows.
-//  3. Unless this replica is running the job, it chooses a run. If the last run has no recorded end, it takes that one over or gives
+//  3. Unless this replica is running the job, it chooses a run. If the last run has no recorded end, it takes that run over or gives
 //     it up. Otherwise it moves Through to the present, and begins the Waiting tick or a trigger, whichever came first, or else a retry.
 //
-// Nothing of this counts until the worker has stored the record. A worker that cannot store it asks again later, and gets a plan
-// that begins from the same record. So each tick is accounted for exactly once.
+// A plan takes effect only when the worker has stored the record. If the write fails, the worker calls decide again later, and the new plan
+// starts from the same record. So each tick is accounted for exactly once.
 
 // facts is all that decide knows.
 type facts struct {
-	versions []version // of the job, the oldest first; all but the first are edits that may not be stored yet
+	// versions has the versions of the job, the oldest first. All but the first are edits that may not be stored yet.
+	versions []version
 	memory
-	obstacle runs.Problem  // that the last attempt has met
-	excused  time.Duration // by lock delays, which do not count against the StartingDeadline
+	// obstacle says why the last attempt failed.
+	obstacle runs.Problem
+	// extension is the time that lock delays have added to the StartingDeadline.
+	extension time.Duration
 
 	identity      string
 	leaseDuration time.Duration
-	epoch         uint64 // of this replica's lease, or 0 without one
-	isRunning     bool   // this replica is in the run of the record
-	isPolling     bool   // this replica has no subscription to the channel of the job
+	// epoch is 0 unless this replica holds the lease.
+	epoch uint64
+	// isRunning means that this replica is executing the run in the record.
+	isRunning bool
+	// isPolling means that this replica is not subscribed to the job's channel.
+	isPolling bool
 }
 
-// job returns its latest version.
+// job returns the latest version of the job.
 func (f *facts) job() *version { return &f.versions[len(f.versions)-1] }
 
 // plan is the result of decide.
 type plan struct {
-	versions []version // to keep
+	// versions has the versions that the worker must keep for the next plan.
+	versions []version
 
-	mustStore bool // record, which needs the lease
+	// mustStore tells the worker to write record, which needs the lease.
+	mustStore bool
 	record    runs.LastRun
-	mustRun   bool // the run of record
-	mustStop  bool // the run that is in progress here
+	// mustRun tells the worker to execute the run in record.
+	mustRun bool
+	// mustStop tells the worker to cancel its current run.
+	mustStop bool
 
-	mustPublish bool // requests, which needs no lease
+	// mustPublish tells the worker to write requests, which needs no lease.
+	mustPublish bool
 	requests    runs.Control
 
-	// To report once record is stored.
+	// The worker logs these events once record is stored. See reportStored.
 	missed      int
 	abandoned   runs.Run
-	hasReturned bool // to this replica's schedule
-	hadNoRecord bool // neither Redis nor this replica knew the job
+	hasReverted bool
+	hadNoRecord bool
 
-	isFollowing bool      // the schedule of a newer replica
-	due         time.Time // when to ask again, or zero if only news can change the plan
+	// isFollowing means that the schedule of a newer replica is in force.
+	isFollowing bool
+	// due is when to call decide again. It is zero if the passing of time alone cannot change the plan.
+	due time.Time
 
 	// status says why the job is not running as scheduled. The log, the metrics and Status all report it.
 	status *runs.Summary
@@ -81,8 +94,8 @@ func decide(f facts, now time.Time) plan {
 	l := openLedger(f, job, now)
 	l.applyEdits(p.versions)
 	if !job.agrees(l.LastRun) {
-		p.due = l.followOrReturn(job, f.quietSince, f.answerTimeout())
-		p.hasReturned = job.agrees(l.LastRun)
+		p.due = l.followOrRevert(job, f.quietSince, f.answerTimeout())
+		p.hasReverted = job.agrees(l.LastRun)
 	}
 	if p.isFollowing = !job.agrees(l.LastRun); !p.isFollowing {
 		l.answer()
@@ -95,7 +108,7 @@ func decide(f facts, now time.Time) plan {
 
 	if f.isRunning {
 		p.mustStop = f.requests.For(f.record).Stops(f.record)
-		p.mustStore = l.isChanged && !job.isAfter(f.record) // the record of a former job is needed until its run has ended
+		p.mustStore = l.isChanged && !job.isAfter(f.record) // The record of a former job must stay until its run has ended.
 	} else {
 		p.chooseRun(f, &l, job)
 		p.mustStore = l.isChanged
@@ -111,13 +124,13 @@ func decide(f facts, now time.Time) plan {
 	return p
 }
 
-// chooseRun lets l begin the run that is due, if there is one, and sets the time of the next.
+// chooseRun begins the run that is due in l. If no run is due, it sets p.due.
 func (p *plan) chooseRun(f facts, l *ledger, job *version) {
 	if l.requests.Stops(l.LastRun) {
 		l.cancelRun()
 	}
 	if l.Outcome == runs.Running {
-		if ends := l.endOfPatience(job, f.leaseDuration); l.now.Before(ends) {
+		if ends := l.endOfBackoff(job, f.leaseDuration); l.now.Before(ends) {
 			p.due = ends
 			return
 		}
@@ -139,7 +152,7 @@ func (p *plan) chooseRun(f facts, l *ledger, job *version) {
 	}
 	switch p.mustRun = true; {
 	case l.Awaits(l.requests) && (tick.IsZero() || l.requests.TriggeredAt.Before(tick)):
-		if !tick.IsZero() { // it stays the Next tick, because formats before 11 would drop one that is Waiting
+		if !tick.IsZero() { // The due tick stays in Next, because formats before 11 would drop a Waiting tick.
 			*l = before
 		}
 		l.beginTriggeredRun(job, f)
@@ -156,12 +169,13 @@ func (p *plan) chooseRun(f facts, l *ledger, job *version) {
 	}
 }
 
-// publish decides what Redis must be told without the lease: requests that it has lost, and a schedule that cannot be stored yet.
+// publish decides what to write without the lease: requests that Redis has lost, and the preview of a schedule that is not stored yet.
 func (p *plan) publish(f facts, shown runs.LastRun, requests runs.Control, now time.Time) {
 	stored := f.stored()
 	kept := stored.Requests()
 	p.requests = runs.Control{Suspension: requests.Suspension}
-	if shown.Awaits(requests) { // one that has had its run would get another from a replica that does not remember that
+	// Only a trigger that still waits is restored. A replica that does not remember the run of an older trigger would repeat that run.
+	if shown.Awaits(requests) {
 		p.requests.TriggeredAt = requests.TriggeredAt
 	}
 	isStoredInRun := f.isRunning && p.mustStore
@@ -182,7 +196,7 @@ func (p *plan) isHeldUpBy(obstacle runs.Problem) bool {
 	return p.mustStore
 }
 
-// job returns its latest version.
+// job returns the latest version of the job.
 func (p *plan) job() *version { return &p.versions[len(p.versions)-1] }
 
 var forgottenProblem = runs.Problem{

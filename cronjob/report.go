@@ -9,10 +9,12 @@ import (
 
 // reported is what the log and Config.OnChange have been told of a job.
 type reported struct {
-	status   shownState
-	loggedAt time.Time // the problem in status
+	status shownState
+	// loggedAt is when the problem in status was last logged.
+	loggedAt time.Time
 
-	followedThrough time.Time // see reportOtherSchedule
+	// followedThrough is the Through of the record for which reportOtherSchedule last logged.
+	followedThrough time.Time
 }
 
 // shownState has the parts of a Status that can change without a notice from Redis.
@@ -59,7 +61,8 @@ func (w *worker) reportProblem(s *runs.Summary, isNew bool) {
 	} else {
 		cause = errors.New(s.Result)
 	}
-	isExpected := s.Reason == runs.ReasonForgotten || s.Reason == runs.ReasonLockDelay && s.Outcome == "" // as for every new job
+	// A lock delay before the first run is normal for a new job.
+	isExpected := s.Reason == runs.ReasonForgotten || s.Reason == runs.ReasonLockDelay && s.Outcome == ""
 	switch {
 	case isExpected && isNew:
 		w.log.Info("The job does not run", "reason", s.Reason, "detail", s.Result)
@@ -71,8 +74,8 @@ func (w *worker) reportProblem(s *runs.Summary, isNew bool) {
 
 var errOtherSchedule = errors.New("unless a deployment is changing it, give all replicas the same Schedule and TimeZone")
 
-// reportOtherSchedule logs once for each tick that this replica follows the schedule of another. It leaves time for an edit to
-// reach all replicas.
+// reportOtherSchedule logs, once per tick, that this replica follows another replica's schedule. It stays silent for the first
+// LeaseDuration, so that an edit can reach all replicas.
 func (w *worker) reportOtherSchedule(p plan) {
 	r, job, now := p.record, p.job(), w.s.now()
 	isOld := now.Sub(r.ScheduledAt) >= w.s.cfg.LeaseDuration
@@ -88,12 +91,12 @@ var (
 	errTakenForNew = errors.New("a new replica took the job for new, because Redis had lost its last run")
 )
 
-// reportStored logs what the record of p has settled.
+// reportStored logs the events that became final when the record of p was stored.
 func (w *worker) reportStored(p plan) {
 	if p.hadNoRecord {
 		w.reportNoRecord(p.job(), p.record.Created)
 	}
-	if p.hasReturned {
+	if p.hasReverted {
 		w.log.Info("No replica has the newer schedule any more: returning to that of this replica", "nextTick", p.record.Next)
 	}
 	if p.abandoned.Outcome != "" {
@@ -102,7 +105,8 @@ func (w *worker) reportStored(p plan) {
 	w.reportMissed(errTooLate, p.missed, p.record.LastMissed)
 }
 
-// reportNoRecord names the tick that is lost if Redis has lost the job. It logs no error, because a first deployment looks the same.
+// reportNoRecord logs that Redis has no record of the job, and names the tick that may be lost. The message is no error, because a first
+// deployment looks the same as a loss of data.
 func (w *worker) reportNoRecord(job *version, created time.Time) {
 	if !created.After(job.Since) {
 		return // The record covers the whole life of the job.

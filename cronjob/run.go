@@ -13,7 +13,7 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// run calls the job for the run that claim has recorded, records its end, and releases the term.
+// run executes the run that claim has recorded. It then records the end of the run, and releases the term.
 func (w *worker) run(term *candidate.Term) {
 	defer w.release(term)
 	p, work := w.plan(), w.session.work
@@ -34,12 +34,14 @@ func (w *worker) run(term *candidate.Term) {
 	if isInterrupted := err != nil && err != ErrStopped && held.Err() != nil && runs.StackOf(err) == ""; isInterrupted {
 		w.log.Info("Run was interrupted", "tick", r.Tick, "reason", context.Cause(held).Error(), "error", err.Error())
 		term.SetResult(string(runs.Interrupted))
-		// Without an outcome it is taken over. Its end tells the others that its process has not died, so that they do not back off.
+		// The run gets no outcome, so it is taken over. End tells the other replicas that this process has not died, so they need no
+		// backoff.
 		record.End = now
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(work), shortPause(w.s.cfg.LeaseDuration)) // it must not delay a shutdown
+		// The timeout is short, because this write must not delay a shutdown.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(work), shortPause(w.s.cfg.LeaseDuration))
 		defer cancel()
 		_ = w.storeEnd(ctx, term, record)
-		w.noteAttempt(w.ctx, errBusy)
+		w.recordAttempt(w.ctx, errBusy)
 		return
 	}
 	record = job.finish(record, err, now)
@@ -52,7 +54,7 @@ func (w *worker) run(term *candidate.Term) {
 	}
 	if err := w.storeEnd(context.WithoutCancel(work), term, record); err != nil {
 		w.log.Error(err, "The end of a run is not recorded: another replica may repeat it", "tick", r.Tick)
-		w.noteAttempt(w.ctx, errBusy)
+		w.recordAttempt(w.ctx, errBusy)
 	}
 }
 
@@ -64,17 +66,17 @@ func (w *worker) storeEnd(ctx context.Context, term *candidate.Term, record runs
 	return err
 }
 
-// call calls the function of the job, and returns the result of the run. Meanwhile another goroutine serves the worker.
+// call calls Job.Run, and returns the result of the run. Meanwhile another goroutine handles edits and requests.
 func (w *worker) call(held context.Context, term *candidate.Term, job Job, r runs.Run) error {
 	stoppable, stop := context.WithCancelCause(held)
 	defer stop(nil)
 	ctx, cancel := context.WithTimeout(stoppable, cmp.Or(job.Timeout, redlock.MaxExpiry))
 	defer cancel()
 	running, returned := context.WithCancel(context.Background())
-	var attendant sync.WaitGroup
-	defer attendant.Wait()
+	var supervisor sync.WaitGroup
+	defer supervisor.Wait()
 	defer returned()
-	attendant.Go(func() { w.attend(running, ctx, term, stop) })
+	supervisor.Go(func() { w.supervise(running, ctx, term, stop) })
 
 	err := runs.Call(func() error { return job.Run(ctx, r.Tick, r.Fence) })
 	switch {
@@ -91,9 +93,9 @@ func (w *worker) call(held context.Context, term *candidate.Term, job Job, r run
 	}
 }
 
-// attend serves the worker during a run with the context ctx, until running ends. It also reports a run that keeps the next tick
-// waiting, or ignores the end of ctx.
-func (w *worker) attend(running, ctx context.Context, term *candidate.Term, stop context.CancelCauseFunc) {
+// supervise handles edits and requests during a run, until running ends. ctx is the context of the run. supervise also reports a run that
+// keeps the next tick waiting, or ignores the end of ctx.
+func (w *worker) supervise(running, ctx context.Context, term *candidate.Term, stop context.CancelCauseFunc) {
 	defer w.counts.stoppingSince.Store(nil)
 	ended, isTickWaiting := ctx.Done(), false
 	var ignored <-chan time.Time
@@ -123,8 +125,8 @@ func (w *worker) attend(running, ctx context.Context, term *candidate.Term, stop
 	}
 }
 
-// stepInRun is step for the replica that runs the job. It has the lease, so only the requests can have changed. It returns the plan
-// that is left, and the time until the next step.
+// stepInRun replaces step while this replica runs the job. The replica holds the lease, so only the requests can have changed in Redis.
+// stepInRun returns the latest plan, and the time until the next step.
 func (w *worker) stepInRun(ctx context.Context, term *candidate.Term, stop context.CancelCauseFunc) (plan, time.Duration) {
 	var err error
 	if w.takeNews(); w.isStale {

@@ -24,9 +24,10 @@ type Scheduler struct {
 	askForRights sync.Once
 	checkZone    sync.Once
 
-	mu      sync.Mutex
-	jobs    map[string]Job
-	session *session // nil unless Run runs
+	mu   sync.Mutex
+	jobs map[string]Job
+	// session is nil unless Run is in progress.
+	session *session
 }
 
 // New returns a Scheduler, which does nothing before Run. An error names the field and its value.
@@ -71,7 +72,7 @@ func (s *Scheduler) Set(j Job) error {
 // run, so a job that is set again continues where it has stopped, unless it has a later Since. See also Forget.
 func (s *Scheduler) Remove(name string) { s.remove(name) }
 
-// remove returns the worker that it has stopped, or nil.
+// remove removes a job, and returns its stopped worker or nil.
 func (s *Scheduler) remove(name string) *worker {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -89,7 +90,7 @@ func (s *Scheduler) job(name string) (_ Job, isSet bool) {
 	return j, isSet
 }
 
-// worker returns that of a job, or nil.
+// worker returns the worker of a job, or nil.
 func (s *Scheduler) worker(name string) *worker {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -119,7 +120,7 @@ func (s *Scheduler) startWorker(j Job) error {
 	return nil
 }
 
-// stopWorker lets a job begin no more runs, and returns its worker or nil. The caller holds s.mu.
+// stopWorker keeps a job from beginning more runs, and returns its worker or nil. The caller holds s.mu.
 func (s *Scheduler) stopWorker(name string) *worker {
 	w := s.session.byName[name]
 	if w == nil {
@@ -168,7 +169,8 @@ func (s *Scheduler) begin(session *session) error {
 	s.session = session
 	session.group.Go(session.dispatch)
 	session.group.Go(func() { s.changes.deliver(session.ctx) })
-	for _, j := range s.jobs { // in the random order of a map, so that replicas begin a common tick with different jobs
+	// The random order of the map spreads the load: at a common tick, each replica begins with different jobs.
+	for _, j := range s.jobs {
 		if err := s.startWorker(j); err != nil {
 			return err
 		}
@@ -179,7 +181,7 @@ func (s *Scheduler) begin(session *session) error {
 // end waits for the workers of a session whose context has ended.
 func (s *Scheduler) end(session *session) {
 	s.mu.Lock()
-	workers := slices.Collect(maps.Values(session.byName)) // from here on none starts
+	workers := slices.Collect(maps.Values(session.byName)) // The list is complete, because no worker starts after the context has ended.
 	s.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(session.ctx), shortPause(s.cfg.LeaseDuration))
 	defer cancel()

@@ -9,24 +9,28 @@ import (
 	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
-// A worker that has nothing to do has no goroutine. Its alarm, a notice from Redis or an edit wakes it, and puts it into the queue of
-// the session. The session gives each worker in the queue a goroutine, but only to maxSteps at once, so that thousands of jobs on one
-// tick do not time out together. A worker whose step begins a run keeps its goroutine, and makes room for the next.
+// An idle worker has no goroutine. Its alarm, a notice from Redis or an edit puts the worker into the queue of the session. The session
+// starts a goroutine for each queued worker. At most maxSteps workers take a step at once, so that thousands of jobs on one tick do not
+// time out together. A worker that begins a run keeps its goroutine, but no longer counts against maxSteps.
 
 const maxSteps = 128
 
 // session is one call of Scheduler.Run.
 type session struct {
-	ctx    context.Context // no run begins after its end
-	stop   context.CancelCauseFunc
-	work   context.Context // of the runs
-	group  sync.WaitGroup
-	byName map[string]*worker // guarded by Scheduler.mu
-	queued chan struct{}      // holds a token when the queue has grown
+	// ctx ends when no more runs may begin.
+	ctx  context.Context
+	stop context.CancelCauseFunc
+	// work is the parent context of the runs. It outlasts ctx by the grace period.
+	work  context.Context
+	group sync.WaitGroup
+	// byName is guarded by Scheduler.mu.
+	byName map[string]*worker
+	queued chan struct{}
 
-	mu      sync.Mutex
-	queue   []*worker
-	running map[*worker]struct{} // those in a run, also of removed jobs
+	mu    sync.Mutex
+	queue []*worker
+	// running has the workers that are in a run, even if their job was removed.
+	running map[*worker]struct{}
 }
 
 func newSession(ctx context.Context, stop context.CancelCauseFunc, work context.Context) *session {
@@ -40,7 +44,7 @@ func newSession(ctx context.Context, stop context.CancelCauseFunc, work context.
 type activity uint8
 
 const (
-	resting activity = iota
+	idle activity = iota
 	queued
 	active
 	ended
@@ -69,7 +73,7 @@ func (w *worker) wake() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch w.activity {
-	case resting:
+	case idle:
 		w.activity = queued
 		w.session.enqueue(w)
 	case active:
@@ -77,16 +81,16 @@ func (w *worker) wake() {
 	}
 }
 
-// stop lets the worker begin no more runs. One that is active ends when its step or run has.
+// stop keeps the worker from beginning more runs. An active worker ends after its current step or run.
 func (w *worker) stop() {
 	w.cancel()
-	if w.become(ended, resting, queued) {
+	if w.transition(ended, idle, queued) {
 		w.end()
 	}
 }
 
-// become changes the activity if it is one of from, and reports whether it was.
-func (w *worker) become(to activity, from ...activity) bool {
+// transition sets the activity if the current activity is among from. It reports whether it has done so.
+func (w *worker) transition(to activity, from ...activity) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !slices.Contains(from, w.activity) {
@@ -132,7 +136,7 @@ func (s *session) dispatch() {
 			case <-s.ctx.Done():
 				return
 			}
-			if w.become(active, queued) {
+			if w.transition(active, queued) {
 				s.group.Go(func() { w.serve(steps) })
 			} else {
 				<-steps
@@ -141,19 +145,19 @@ func (s *session) dispatch() {
 	}
 }
 
-// serve takes one step with a place in steps, and then makes the run that this may have begun.
+// serve takes one step, and frees the worker's slot in steps. If the step has recorded a run, serve then executes the run.
 func (w *worker) serve(steps <-chan struct{}) {
 	term := w.step()
 	<-steps
 	if term != nil {
-		w.session.noteRunning(w, true)
+		w.session.recordRunning(w, true)
 		w.run(term)
-		w.session.noteRunning(w, false)
+		w.session.recordRunning(w, false)
 	}
 	if w.ctx.Err() == nil {
-		w.rest()
+		w.setAlarm()
 	}
-	w.become(resting, active)
+	w.transition(idle, active)
 	if w.ctx.Err() != nil {
 		w.stop()
 	}
@@ -164,7 +168,7 @@ func (w *worker) serve(steps <-chan struct{}) {
 	}
 }
 
-func (s *session) noteRunning(w *worker, isRunning bool) {
+func (s *session) recordRunning(w *worker, isRunning bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if isRunning {
@@ -174,7 +178,7 @@ func (s *session) noteRunning(w *worker, isRunning bool) {
 	}
 }
 
-// check returns the error of a run that does not end.
+// check returns an error if any run ignores the end of its context.
 func (s *session) check() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -186,13 +190,13 @@ func (s *session) check() error {
 	return nil
 }
 
-// restoreSuspensions is the last act of a session. Redis may have lost a suspension without a notice, and the replica that comes next
-// would not know of it.
+// restoreSuspensions writes back lost suspensions when a session ends. Redis may have lost a suspension without a notice, and the next
+// replica would not know that the job is suspended.
 func restoreSuspensions(ctx context.Context, workers []*worker) {
 	for _, w := range workers {
 		if f := w.snapshot(); f.mayRequest && f.requests.Suspension.IsOn && ctx.Err() == nil {
 			request := runs.Publish(runs.Control{Suspension: f.requests.Suspension})
-			_ = w.redis.Send(ctx, request, f.job().Since) // it writes only if the suspension is missing
+			_ = w.redis.Send(ctx, request, f.job().Since) // Send writes only if the suspension is missing.
 		}
 	}
 }

@@ -14,13 +14,19 @@ import (
 // Status is the state of a job. All replicas that have the same job read the same one. Only the Problem can differ, for example if
 // Config.FenceFloor fails on one replica.
 type Status struct {
-	Running   bool // a run is in progress, on any replica
-	Suspended bool // by Suspend or by Job.Suspend
-	Triggered bool // Trigger was called, and that run has not begun
+	// Running means that a run is in progress, on any replica.
+	Running bool
+	// Suspended means that Scheduler.Suspend or Job.Suspend is in effect.
+	Suspended bool
+	// Triggered means that Trigger was called, and that its run has not begun.
+	Triggered bool
 
-	NextTick    time.Time // zero if the job is suspended, or its schedule has ended
-	LastTick    time.Time // the tick of the last run; zero before the first
-	LastSuccess time.Time // the end of the last run that succeeded
+	// NextTick is zero if the job is suspended, or if its schedule has ended.
+	NextTick time.Time
+	// LastTick is the tick of the last run. It is zero before the first run.
+	LastTick time.Time
+	// LastSuccess is the end of the last run that succeeded.
+	LastSuccess time.Time
 
 	// Problem tells people why the job is not running as scheduled, or why its last run has failed. It is "" if all is well.
 	// docs/jobs.md#a-job-that-does-not-run lists the causes.
@@ -32,24 +38,31 @@ type Status struct {
 
 // Run is one call of a job's function. Its times are by the clock of its replica.
 type Run struct {
-	Fence    uint64 // its fencing token
-	Identity string // of the replica
+	// Fence is the fencing token of the run.
+	Fence uint64
+	// Identity is the Config.Identity of the replica that made the run.
+	Identity string
 	Start    time.Time
-	End      time.Time // zero while it runs, and if it is unknown
-	Result   Result
-	Error    string // of a failure; Redis keeps it for the last run only
+	// End is zero during the run, and if the end is unknown.
+	End    time.Time
+	Result Result
+	// Error is the text of a failure. Redis keeps it for the last run only.
+	Error string
 }
 
 // Result says how a Run has ended.
 type Result string
 
 const (
-	Running     Result = "running"
-	Succeeded   Result = "succeeded"
-	Failed      Result = "failed"
-	Cancelled   Result = "cancelled"   // by Stop
-	Interrupted Result = "interrupted" // its process died, stopped or lost the lease
-	Ended       Result = "ended"       // a command or another scheduler has run the job, and has stored no such result
+	Running   Result = "running"
+	Succeeded Result = "succeeded"
+	Failed    Result = "failed"
+	// Cancelled means that Stop has ended the run.
+	Cancelled Result = "cancelled"
+	// Interrupted means that the run's process died, stopped or lost the lease.
+	Interrupted Result = "interrupted"
+	// Ended means that a command or another scheduler has run the job, and has stored none of the other results.
+	Ended Result = "ended"
 )
 
 // Status reads the state of a job from Redis. The Scheduler need not have the job, nor run. If no replica has the job, the
@@ -82,24 +95,24 @@ func (s *Scheduler) readStatus(ctx context.Context, name string) (Status, error)
 	return statusOf(sum, terms, job), nil
 }
 
-// summarize reads the state of a job. If this replica runs the job, decide adds what Redis lacks, or does not have yet.
+// summarize reads the state of a job. If this replica has a worker for the job, decide adds what Redis has lost or does not have yet.
 func (s *Scheduler) summarize(ctx context.Context, job Job, name string, keys candidate.Keys) (*runs.Summary, error) {
 	var f facts
 	w := s.worker(name)
 	if w != nil {
-		f = w.snapshot() // before the read, so that it is ahead of Redis only after a loss of data
+		f = w.snapshot() // The snapshot comes before the read, so it is ahead of Redis only after a loss of data.
 	}
 	state, held, err := runs.Observe(ctx, s.cfg.Manager, keys, 0)
 	switch now := s.wallTime(); {
 	case err != nil:
 		return nil, err
 	case w != nil:
-		f.learnControl(state.Control)
-		f.learn(state.Record, f.job(), now)
+		f.observeControl(state.Control)
+		f.observe(state.Record, f.job(), now)
 		f.held = held
 		return decide(f, now).status, nil
 	case state.Record.Through.Before(job.Since) && state.Shown().Since.Before(job.Since):
-		return &runs.Summary{}, nil // of a former job
+		return &runs.Summary{}, nil // The stored state belongs to a former job.
 	default:
 		return runs.NewSummary(state.Shown(), state.Requests(), held, now), nil
 	}
@@ -116,7 +129,7 @@ func statusOf(sum *runs.Summary, terms []redlock.Term, job Job) Status {
 	return status
 }
 
-// runsOf returns the earlier runs of the history, and the last one, of which its own key knows more.
+// runsOf returns all runs. Earlier runs come from the history. The last run comes from the record, which has more detail.
 func runsOf(last *runs.Summary, terms []redlock.Term) (all []Run) {
 	if last.Outcome == "" {
 		return nil

@@ -18,33 +18,40 @@ import (
 // worker runs one job on this replica: it reads Redis, asks decide, and carries the plan out. It has a goroutine only while it has
 // something to do: see session.go.
 type worker struct {
-	job, name string // without and with the namespace
+	// job is the name of the job, and name is "namespace/job".
+	job, name string
 	s         *Scheduler
 	session   *session
 	redis     *runs.Job
 	log       logr.Logger
 	counts    counts
 
-	ctx     context.Context // no run begins after its end
+	// ctx ends when no more runs may begin.
+	ctx     context.Context
 	cancel  context.CancelFunc
 	alarm   *time.Timer
 	notices hook.Subscription
-	woken   chan struct{} // holds a token when it was woken while it is active
-	ended   chan struct{} // closed when it writes no more
+	// woken keeps a wake-up that arrives while the worker is active.
+	woken chan struct{}
+	// ended is closed after the worker's last write.
+	ended chan struct{}
 
 	mu       sync.Mutex
 	activity activity
 	facts    facts
 
-	// The rest belongs to the goroutine that serves the worker.
-	isStale   bool      // Redis may have news
-	polledAt  time.Time // when it last had news, or took that for granted
-	probeAt   time.Time // see probe; zero if none is needed
+	// Only the goroutine that serves the worker uses the fields below.
+
+	// isStale means that Redis may have changed since the last read.
+	isStale bool
+	// polledAt is when a notice or a poll last set isStale.
+	polledAt time.Time
+	// probeAt is when probe must read the lease. It is zero if no read is needed.
+	probeAt   time.Time
 	obstacles obstacles
 	reported  reported
 }
 
-// snapshot returns the facts as they are now.
 func (w *worker) snapshot() facts {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -57,7 +64,7 @@ func (w *worker) update(change func(*facts)) {
 	change(&w.facts)
 }
 
-// edit notes a call of Set.
+// edit records a call of Set.
 func (w *worker) edit(j Job) {
 	w.update(func(f *facts) {
 		at := runs.Latest(w.s.wallTime(), f.job().at.Add(1))
@@ -66,7 +73,7 @@ func (w *worker) edit(j Job) {
 	w.wake()
 }
 
-// plan asks decide. It does no I/O.
+// plan calls decide, and drops the versions that are no longer needed. It does no I/O.
 func (w *worker) plan() plan {
 	asked := w.snapshot()
 	p := decide(asked, w.s.wallTime())
@@ -74,7 +81,7 @@ func (w *worker) plan() plan {
 	return p
 }
 
-// step does what is due, and returns the term of a run that it has recorded, or nil.
+// step does the work that is due. If it records the start of a run, it returns the term for that run.
 func (w *worker) step() *candidate.Term {
 	hasNews := w.takeNews()
 	p := w.plan()
@@ -82,10 +89,10 @@ func (w *worker) step() *candidate.Term {
 		return nil
 	}
 	term, err := w.claim(w.ctx, p)
-	w.noteAttempt(w.ctx, err)
+	w.recordAttempt(w.ctx, err)
 	if term == nil && (err == nil || isRefusal(err)) {
 		if failure := w.publish(w.ctx); failure != nil && err == nil {
-			w.noteAttempt(w.ctx, failure)
+			w.recordAttempt(w.ctx, failure)
 		}
 	}
 	return term
@@ -94,14 +101,14 @@ func (w *worker) step() *candidate.Term {
 // pollWithoutChannel is about how often a job looks for requests if it cannot subscribe to its channel.
 const pollWithoutChannel = time.Minute
 
-// takeNews notes what the subscription has heard, and reports whether that is anything.
+// takeNews reports whether a notice has arrived or a poll is due. If so, it marks the worker as stale.
 func (w *worker) takeNews() bool {
 	news := w.notices.Take()
-	w.update(func(f *facts) { f.isPolling = news.IsDeaf })
+	w.update(func(f *facts) { f.isPolling = news.IsUnsubscribed })
 	if news.HadGap {
 		w.probeAt = w.s.wallTime()
 	}
-	if !news.IsReleased && !news.HadGap && (!news.IsDeaf || time.Since(w.polledAt) < pollWithoutChannel) {
+	if !news.IsReleased && !news.HadGap && (!news.IsUnsubscribed || time.Since(w.polledAt) < pollWithoutChannel) {
 		return false
 	}
 	w.isStale, w.polledAt = true, time.Now()
@@ -111,7 +118,8 @@ func (w *worker) takeNews() bool {
 
 var errBusy = errors.New("a run has no end yet, or is left to another replica")
 
-// claim stores the record if it has to change. It returns the term if that record begins a run. p is the plan before any reading.
+// claim takes the lease and stores the record, if the record has to change. It returns the term if the new record begins a run. p is the
+// plan from before Redis is read.
 func (w *worker) claim(ctx context.Context, p plan) (*candidate.Term, error) {
 	if w.isStale || p.mustStore || p.record.Outcome == runs.Running {
 		if err := w.read(ctx); err != nil {
@@ -131,10 +139,11 @@ func (w *worker) claim(ctx context.Context, p plan) (*candidate.Term, error) {
 	}
 	term.SetEffect(wire.DropEntry)
 	w.update(func(f *facts) { f.epoch = term.Epoch })
-	w.isStale, w.probeAt = true, time.Time{} // a notice may have been lost
+	w.isStale, w.probeAt = true, time.Time{} // The requests are read again, because a notice may have been lost.
 	if err = w.read(ctx); err == nil {
 		p = w.plan()
-		err = w.store(context.WithoutCancel(ctx), term, p) // a start that is recorded must be followed by its run
+		// The write ignores the end of ctx, because a recorded start must be followed by its run.
+		err = w.store(context.WithoutCancel(ctx), term, p)
 	}
 	if err == nil && p.mustRun {
 		return term, nil
@@ -145,7 +154,7 @@ func (w *worker) claim(ctx context.Context, p plan) (*candidate.Term, error) {
 
 func (w *worker) release(term *candidate.Term) {
 	w.update(func(f *facts) { f.epoch, f.isRunning = 0, false })
-	_ = term.Release(w.ctx) // a release that fails is repeated in the background
+	_ = term.Release(w.ctx) // A failed release is retried in the background.
 }
 
 // read reads the record, and the requests too if they may have changed.
@@ -160,7 +169,7 @@ func (w *worker) read(ctx context.Context) error {
 		}
 	}
 	f := w.snapshot()
-	skipped := f.learn(stored, f.job(), w.s.wallTime())
+	skipped := f.observe(stored, f.job(), w.s.wallTime())
 	w.update(func(latest *facts) { latest.memory = f.memory })
 	w.reportMissed(errTakenForNew, skipped.missed, skipped.LastMissed)
 	return nil
@@ -169,7 +178,7 @@ func (w *worker) read(ctx context.Context) error {
 func (w *worker) readControl(ctx context.Context) error {
 	switch c, err := w.redis.ReadControl(ctx); {
 	case err == nil:
-		w.update(func(f *facts) { f.learnControl(c) })
+		w.update(func(f *facts) { f.observeControl(c) })
 	case candidate.IsForbidden(err):
 		w.reportMissingRights()
 	default:
@@ -179,7 +188,7 @@ func (w *worker) readControl(ctx context.Context) error {
 	return nil
 }
 
-// store writes the record of p, if it has to change.
+// store writes the record of p, if the record has changed.
 func (w *worker) store(ctx context.Context, term *candidate.Term, p plan) error {
 	if !p.mustStore {
 		return nil
@@ -195,13 +204,14 @@ func (w *worker) store(ctx context.Context, term *candidate.Term, p plan) error 
 	return nil
 }
 
-// publish sends what the plan has for the Control.
+// publish writes the requests and the preview of the current plan, if Redis lacks them.
 func (w *worker) publish(ctx context.Context) error {
 	p := w.plan()
 	if !p.mustPublish {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeToRecord(w.s.cfg.LeaseDuration)) // the lock of a dead process must not delay a tick for long
+	// A dead process may still hold the lock of the requests. The timeout keeps that lock from delaying a tick for long.
+	ctx, cancel := context.WithTimeout(ctx, timeToRecord(w.s.cfg.LeaseDuration))
 	defer cancel()
 	switch err := w.redis.Send(ctx, runs.Publish(p.requests), p.job().Since); {
 	case candidate.IsForbidden(err):
@@ -214,8 +224,8 @@ func (w *worker) publish(ctx context.Context) error {
 	return w.readControl(ctx)
 }
 
-// probe reads the lease if it is time for that. If Redis has restarted, this begins the lock delay, which is then over when a run is
-// due. It returns errBusy during the run of another replica, because nobody announces the death of that replica.
+// probe reads the lease when probeAt is due. If Redis has restarted, the read starts the lock delay early enough to end before the next
+// run. During another replica's run, probe returns errBusy so that the worker polls: nobody announces the death of that replica.
 func (w *worker) probe(ctx context.Context, p plan) error {
 	isBusy := p.record.Outcome == runs.Running && !p.record.Unscheduled
 	if isDue := !w.probeAt.IsZero() && !w.s.now().Before(w.probeAt); isDue || isBusy && p.record.Takeovers() > 0 {
@@ -237,8 +247,8 @@ func (w *worker) probe(ctx context.Context, p plan) error {
 // maxSleep bounds the time between two plans, because timers do not notice that the clock is set, or the machine suspended.
 const maxSleep = time.Minute
 
-// rest reports the plan, and sets the alarm.
-func (w *worker) rest() {
+// setAlarm reports the current plan, and sets the alarm for the next step.
+func (w *worker) setAlarm() {
 	p, now := w.plan(), w.s.wallTime()
 	w.report(p)
 	if w.probeAt.IsZero() || w.probeAt.After(now) {

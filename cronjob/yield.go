@@ -10,13 +10,14 @@ import (
 // A replica that fails Config.CanWork yields: it waits before each attempt to begin a run, so that a replica that can work comes
 // first. Replicas do not know of each other, so the wait has an end. If the check fails everywhere, ticks run late and are not lost.
 
-// maxYield keeps a run that waits from counting as overdue.
+// maxYield is short enough that a run does not count as overdue while a replica yields.
 const maxYield = runs.Tolerance / 2
 
 // yield is the wait before one attempt. It begins again when another run has begun or ended.
 type yield struct {
 	lastRun runs.Run
-	until   time.Time // It is zero unless the replica waits.
+	// until is zero unless the replica is waiting.
+	until time.Time
 }
 
 // follows reports whether the wait has begun after the latest change of r.
@@ -29,7 +30,7 @@ func (w *worker) mustYield(ctx context.Context, p plan) bool {
 	y, f := &w.obstacles.yield, w.snapshot()
 	err := w.s.canWork(ctx)
 	if err != nil && !y.follows(f.record.Run) {
-		wait := timeToYield(p, f.excused, w.s.wallTime())
+		wait := timeToYield(p, f.extension, w.s.wallTime())
 		*y = yield{lastRun: f.record.Run, until: time.Now().Add(wait)}
 		w.log.V(1).Info("Leaving the run to a replica that can work", "tick", p.record.Tick, "for", wait.String(), "reason", err.Error())
 	}
@@ -41,9 +42,9 @@ func (w *worker) mustYield(ctx context.Context, p plan) bool {
 }
 
 // timeToYield returns half of the time after which the tick of p would be missed, and at most maxYield.
-func timeToYield(p plan, excused time.Duration, now time.Time) time.Duration {
+func timeToYield(p plan, extension time.Duration, now time.Time) time.Duration {
 	job, wait := p.job(), maxYield
-	deadline := p.record.Tick.Add(job.StartingDeadline).Add(excused)
+	deadline := p.record.Tick.Add(job.StartingDeadline).Add(extension)
 	for _, missedAt := range []time.Time{p.record.Next, deadline} {
 		if left := missedAt.Add(job.offset).Sub(now); left > 0 {
 			wait = min(wait, left/2)

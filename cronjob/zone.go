@@ -21,7 +21,7 @@ func (s *Scheduler) reportUnknownZone(j Job) {
 	})
 }
 
-// namesOfUTC are the usual values of TZ that lose nothing by the fallback.
+// namesOfUTC are the usual values of TZ that mean UTC, so the fallback to UTC is correct for them.
 var namesOfUTC = []string{"", "UTC", "UTC0", "Etc/UTC", "GMT", "GMT0", "Etc/GMT"}
 
 // checkLocalZone returns an error if local is the fallback for a value of TZ that Go could not load.

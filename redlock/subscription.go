@@ -37,7 +37,7 @@ func (s subscription) Take() hook.News {
 	if n.ReleasedOnSome || n.MayHaveMissed { // otherwise it could clear a notice that has just come
 		s.heard.Clear()
 	}
-	return hook.News{IsReleased: n.ReleasedOnSome, HadGap: n.MayHaveMissed, IsDeaf: !n.Subscribed}
+	return hook.News{IsReleased: n.ReleasedOnSome, HadGap: n.MayHaveMissed, IsUnsubscribed: !n.Subscribed}
 }
 
 func (s subscription) Close() {

@@ -47,8 +47,10 @@ type Subscription interface {
 // News is what a Subscription has heard.
 type News struct {
 	IsReleased bool
-	HadGap     bool // it has begun, or begun again, so Redis may have restarted before
-	IsDeaf     bool // it hears nothing at present, so the caller has to poll
+	// HadGap means that the subscription has connected or reconnected, so Redis may have restarted.
+	HadGap bool
+	// IsUnsubscribed means that no notices arrive at present, so the caller has to poll.
+	IsUnsubscribed bool
 }
 
 var registered any

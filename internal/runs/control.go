@@ -5,14 +5,16 @@ import (
 	"time"
 )
 
-// Control is what people have asked of a job. It has its own key and lock, because a run holds the job's lease for long.
+// Control has the requests to a job: suspend, resume, trigger and stop. It has its own key and lock, because a run may hold the job's lease
+// for a long time.
 //
-// Its times are by the clocks of those who ask, and each is later than the one that it replaces. So the later one counts.
+// Each request has a time by its sender's clock. That time is always after the time of the request that it replaces, so the later request
+// wins.
 type Control struct {
 	Suspension  Suspension `json:"suspension,omitzero"`
 	TriggeredAt time.Time  `json:"triggeredAt,omitzero"`
 
-	// Formats before 11 ignore these, and drop them.
+	// Formats before 11 ignore and drop the fields below.
 	Stop    StopRequest `json:"stop,omitzero"`
 	Preview *Preview    `json:"preview,omitempty"`
 }
@@ -21,7 +23,8 @@ type Control struct {
 type Suspension struct {
 	IsOn      bool      `json:"on"`
 	ChangedAt time.Time `json:"changedAt"`
-	BeganAt   time.Time `json:"beganAt,omitzero"` // if it has ended; formats before 11 lack it
+	// BeganAt is the start of a suspension that has ended. Formats before 11 lack this field.
+	BeganAt time.Time `json:"beganAt,omitzero"`
 }
 
 // Covers reports whether the job was suspended at t.
@@ -32,13 +35,14 @@ func (s Suspension) Covers(t time.Time) bool {
 	return !t.Before(s.BeganAt) && !t.After(s.ChangedAt)
 }
 
-// StopRequest is the result of the latest Stop. It names a tick and no run, so that it also reaches a takeover or a retry.
+// StopRequest is the result of the latest Stop. It names a tick instead of a run, so that it also stops a takeover or a retry.
 type StopRequest struct {
-	At   time.Time `json:"at"` // it also stops or withdraws the triggers before this time
+	// At is the time of the request. Triggers before this time are stopped or withdrawn too.
+	At   time.Time `json:"at"`
 	Tick time.Time `json:"tick,omitzero"`
 }
 
-// Merge returns the later one of each request, and the Preview of c.
+// Merge returns the later request of each kind, and the Preview of c.
 func (c Control) Merge(other Control) Control {
 	if other.Suspension.ChangedAt.After(c.Suspension.ChangedAt) {
 		c.Suspension = other.Suspension
@@ -52,7 +56,7 @@ func (c Control) Merge(other Control) Control {
 	return c
 }
 
-// For returns c without what was asked of a former job with the name of r.
+// For returns the requests that apply to the job of r. It drops requests to a former job with the same name.
 func (c Control) For(r LastRun) Control {
 	began := r.began()
 	if c.Suspension.ChangedAt.Before(began) {
@@ -75,13 +79,14 @@ func (r LastRun) Awaits(c Control) bool {
 	return c.TriggeredAt.After(Latest(r.triggersThrough(), c.Stop.At))
 }
 
-// triggersThrough returns the time up to which triggers have had their run. Formats before 9 drop it.
+// triggersThrough returns the time up to which triggers have had their run. It falls back to Start, because formats before 9 drop
+// TriggeredAt.
 func (r LastRun) triggersThrough() time.Time { return cmp.Or(r.TriggeredAt, r.Start) }
 
-// IsUnfinished reports whether the tick of r has a run in progress, or one to come: a takeover or a retry.
+// IsUnfinished reports whether the tick of r is running, or waits for a takeover or a retry.
 func (r LastRun) IsUnfinished() bool { return r.Outcome == Running || !r.RetryAt.IsZero() }
 
-// Stops reports whether c asks to end the tick of r, which is unfinished.
+// Stops reports whether the tick of r is unfinished and c asks to stop that tick.
 func (c Control) Stops(r LastRun) bool {
 	switch {
 	case !r.IsUnfinished() || r.Unscheduled:

@@ -13,25 +13,27 @@ import (
 // ErrRunning is the error of Forget while another process has the job's lease, or may have it.
 var ErrRunning = errors.New("a run is in progress, or may be: try again when it has ended")
 
-// forgetPatience is how long Forget waits for a holder that runs nothing, such as another replica in Forget.
-const forgetPatience = time.Second
+// forgetTimeout is how long Forget waits for a holder that runs nothing, such as another replica in Forget.
+const forgetTimeout = time.Second
 
-// Forgotten is what stays of a job after Forget. Deleting its record would not be enough: replicas write back what they remember,
-// and with Redlock a node that was away still has it.
+// Forgotten is the tombstone that Forget leaves. Deleting the record would not be enough, because replicas write back what they remember.
+// With Redlock, a node that was away also keeps the record.
 type Forgotten struct {
-	At    time.Time `json:"at"`             // later than every request to that job
-	Since time.Time `json:"since,omitzero"` // its Job.Since, if its program has forgotten it
+	// At is when the job was forgotten. It is later than every request to that job.
+	At time.Time `json:"at"`
+	// Since is the Job.Since of the forgotten job. Only Delete sets it.
+	Since time.Time `json:"since,omitzero"`
 }
 
-// Forget deletes the past of the job. The counter and the record of the lock delay stay, and keep its tokens growing. Replicas that
-// still have the job begin it anew.
+// Forget deletes the job's last run, history and requests. The counter and the record of the lock delay stay, so fencing tokens keep
+// growing. Replicas that still have the job begin it anew.
 func (j *Job) Forget(ctx context.Context) error { return j.forget(ctx, false) }
 
-// Delete is Forget by the job's own program. If the job has a Since, it stands for something that is gone, so all replicas end it.
+// Delete is the Forget that the job's own program calls. If the job has a Since, its resource is gone, so all replicas end the job.
 func (j *Job) Delete(ctx context.Context) error { return j.forget(ctx, true) }
 
 func (j *Job) forget(ctx context.Context, isDeleted bool) error {
-	for end := time.Now().Add(forgetPatience); ; {
+	for end := time.Now().Add(forgetTimeout); ; {
 		r, err := j.Read(ctx)
 		if err != nil {
 			return err
@@ -48,7 +50,7 @@ func (j *Job) forget(ctx context.Context, isDeleted bool) error {
 			return j.replaceKeys(ctx, term, State{r, c}.forgotten(isDeleted, time.Now().Round(0)))
 		case !candidate.IsContended(err):
 			return err
-		case r.Outcome == Running || time.Now().After(end) || !backoff.Sleep(ctx, backoff.Jittered(forgetPatience/50)):
+		case r.Outcome == Running || time.Now().After(end) || !backoff.Sleep(ctx, backoff.Jittered(forgetTimeout/50)):
 			return ErrRunning
 		}
 	}
@@ -73,7 +75,8 @@ func (j *Job) replaceKeys(ctx context.Context, t *candidate.Term, f Forgotten) e
 		return err
 	}
 	keys := j.candidate.Keys
-	for _, key := range []string{keys.ControlFence, keys.Control} { // the last one says that work is left
+	// Control is deleted last. If this call fails halfway, the next Forget finds Control and finishes the work.
+	for _, key := range []string{keys.ControlFence, keys.Control} {
 		if err := t.Lock.Store(ctx, key, "", time.Millisecond); err != nil && !candidate.IsForbidden(err) {
 			return err
 		}

@@ -16,8 +16,8 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Gate decides which process runs a tick of a scheduler that tells neither the tick nor the schedule: a process skips its tick if
-// another has begun a run since its previous one. It is safe for concurrent use.
+// Gate decides which process runs a tick, for schedulers that reveal neither the tick nor the schedule. A process skips its tick if another
+// process has begun a run since the previous local tick. A Gate is safe for concurrent use.
 type Gate struct {
 	settings Settings
 	minHold  time.Duration
@@ -29,16 +29,20 @@ type Gate struct {
 
 type gatedJob struct {
 	*Job
-	previous time.Time     // the last tick of this process, or when it learned of the job; guarded by Gate.mu
-	seen     atomic.Uint64 // the fencing token of the run for that tick
+	// previous is the last local tick, or at first the start of the schedule. It is guarded by Gate.mu.
+	previous time.Time
+	// seen is the fencing token of the last run that covered a local tick.
+	seen atomic.Uint64
 }
 
 const (
-	minExpiry = 10 * time.Millisecond // leaves time to renew a lease
+	// minExpiry leaves time to renew a lease.
+	minExpiry = 10 * time.Millisecond
 
-	firstPatience = 5 * time.Second // at least, while the interval is unknown
-	maxPatience   = time.Minute
-	maxSlack      = time.Minute
+	// firstTickTimeout is the least time for which Enter retries while the job's interval is unknown.
+	firstTickTimeout = 5 * time.Second
+	maxEnterTimeout  = time.Minute
+	maxSlack         = time.Minute
 )
 
 // NewGate returns a Gate. An error begins with the name of a field.
@@ -52,11 +56,11 @@ func NewGate(s Settings, minHold time.Duration) (*Gate, error) {
 		return nil, fmt.Errorf("MinHold is %v: it must be positive", minHold)
 	}
 	s.Expiry, s.Identity = cmp.Or(s.Expiry, candidate.DefaultJobLeaseDuration), candidate.DefaultJobIdentity()
-	s.NoHistory = true // a lease that is left to expire after MinHold could not end its entry
+	s.NoHistory = true // A lease that is left to expire after MinHold could not end its entry in the history.
 	return &Gate{settings: s, minHold: cmp.Or(minHold, 500*time.Millisecond), opened: time.Now(), jobs: make(map[string]*gatedJob)}, nil
 }
 
-// Add says that the schedule of a job begins now. Otherwise it counts from NewGate.
+// Add records that the schedule of a job begins now. Without Add, the schedule counts from NewGate.
 func (g *Gate) Add(name string) { g.job(name, time.Now()) }
 
 func (g *Gate) job(name string, since time.Time) *gatedJob {
@@ -72,25 +76,28 @@ func (g *Gate) job(name string, since time.Time) *gatedJob {
 type Turn struct {
 	*candidate.Term
 
-	gate       *Gate
-	job        *gatedJob
-	tick       time.Time
-	since      time.Time // a run of a later tick stands for this one
-	lastRun    LastRun
-	unrecorded bool // the Redis user has no right to the last run
+	gate *Gate
+	job  *gatedJob
+	tick time.Time
+	// since is shortly after the previous local tick. A run whose tick is after since covers this Turn.
+	since   time.Time
+	lastRun LastRun
+	// unrecorded means that the Redis user has no right to the key of the last run.
+	unrecorded bool
 }
 
-// Enter is called at a tick. It returns a Turn that has the lease, or an error that is contended if the tick is another's. It retries
-// other errors for half of the interval.
+// Enter is called at a tick, and returns a Turn that holds the lease. If another process runs the tick, the error satisfies
+// candidate.IsContended. Enter retries other errors for half of the job's interval.
 func (g *Gate) Enter(ctx context.Context, name string) (*Turn, error) {
 	t := &Turn{gate: g, job: g.job(name, g.opened), tick: time.Now()}
 	g.mu.Lock()
 	interval := t.tick.Sub(t.job.previous)
-	t.since, t.job.previous = t.job.previous.Add(min(interval/10, maxSlack)), t.tick // a run just after a tick is a late one for it
+	// A run that began just after the previous tick is a late run of that tick, and does not cover the new tick.
+	t.since, t.job.previous = t.job.previous.Add(min(interval/10, maxSlack)), t.tick
 	g.mu.Unlock()
-	patience := min(interval/2, maxPatience)
+	timeout := min(interval/2, maxEnterTimeout)
 	if t.job.seen.Load() == 0 {
-		patience = max(patience, firstPatience)
+		timeout = max(timeout, firstTickTimeout)
 	}
 	for {
 		retry, err := t.try(ctx)
@@ -100,7 +107,7 @@ func (g *Gate) Enter(ctx context.Context, name string) (*Turn, error) {
 		if !retry || candidate.IsClosed(err) || ctx.Err() != nil {
 			return nil, err
 		}
-		if time.Since(t.tick) >= patience || !backoff.Sleep(ctx, backoff.Jittered(retryDelay+time.Since(t.tick)/8)) {
+		if time.Since(t.tick) >= timeout || !backoff.Sleep(ctx, backoff.Jittered(retryDelay+time.Since(t.tick)/8)) {
 			if candidate.IsContended(err) {
 				err = fmt.Errorf("%w: its holder has begun no run: %v", redlock.ErrNotAcquired, err)
 			}
@@ -118,7 +125,7 @@ func (t *Turn) try(ctx context.Context) (retry bool, err error) {
 	last, err := t.job.Read(ctx)
 	switch t.lastRun = last.BeginAt(t.tick, t.gate.settings.Identity, t.Epoch, time.Now()); {
 	case candidate.IsForbidden(err):
-		t.unrecorded = true // only MinHold keeps others from running this tick
+		t.unrecorded = true // Only MinHold now keeps other processes from running this tick.
 		return false, nil
 	case err != nil:
 	case t.isCoveredBy(last):
@@ -134,26 +141,26 @@ func (t *Turn) try(ctx context.Context) (retry bool, err error) {
 	return true, fmt.Errorf("%w: %w", redlock.ErrNotAcquired, err)
 }
 
-// isCoveredBy reports whether the last run stands for this tick. Each stands for one.
+// isCoveredBy reports whether the last run counts as the run of this tick, and records that in seen. One run covers at most one local tick.
 func (t *Turn) isCoveredBy(last LastRun) bool {
 	return last.Tick.After(t.since) && t.job.seen.Swap(last.Fence) != last.Fence
 }
 
-// isHolderRunning reports whether the lease is that of a run, and not of an attempt whose reply was lost.
+// isHolderRunning reports whether the lease belongs to a run, and not to an attempt whose reply was lost.
 func (t *Turn) isHolderRunning(ctx context.Context) bool {
 	h, _ := candidate.Read(ctx, t.gate.settings.Manager, t.job.candidate.Keys)
-	if h.HolderIdentity == candidate.UnknownHolder { // a process of format 1, which records nothing
+	if h.HolderIdentity == candidate.UnknownHolder { // The holder uses format 1, which records no runs.
 		return true
 	}
 	last, err := t.job.Read(ctx)
 	return candidate.IsForbidden(err) || t.isCoveredBy(last) || h.Held() && h.Epoch == last.Fence
 }
 
-// Finish records the result of the run, and releases the lease at the end of MinHold. It does not wait for that.
+// Finish records the result of the run, and lets the lease end when MinHold has passed. It does not wait for MinHold.
 func (t *Turn) Finish(ctx context.Context, result error) (err error) {
 	if !t.unrecorded && t.Held() {
-		// Nothing depends on this end, so it must not delay a shutdown.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), firstPatience)
+		// No decision depends on the recorded end, so the write must not delay a shutdown.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), firstTickTimeout)
 		defer cancel()
 		err = t.job.Write(ctx, t.Term, t.lastRun.Finish(result, time.Now()))
 	}

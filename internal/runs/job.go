@@ -11,16 +11,16 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Settings are those of all jobs of a process.
+// Settings are shared by all jobs of a process. FenceFloor may be nil.
 type Settings struct {
 	Manager             *redlock.Manager
 	Namespace, Identity string
 	Expiry              time.Duration
-	FenceFloor          func(ctx context.Context, job string) (uint64, error) // may be nil
+	FenceFloor          func(ctx context.Context, job string) (uint64, error)
 	NoHistory           bool
 }
 
-// Job is the candidate and the last run of one job. Each run has a term of its own.
+// Job gives access to the lease, the last run and the requests of one job. Each run has a term of its own.
 type Job struct {
 	settings  *Settings
 	candidate *candidate.Candidate
@@ -44,7 +44,7 @@ func (j *Job) attempt(last uint64) candidate.Attempt {
 	return candidate.Attempt{LeaseDuration: j.settings.Expiry, RenewEvery: j.settings.Expiry / 3, Floor: last}
 }
 
-// Holder returns who has the lease. If Redis may have lost one, that begins the lock delay, and restores the counter.
+// Holder returns who holds the lease. If Redis may have lost a lease, the read starts the lock delay and restores the counter.
 func (j *Job) Holder(ctx context.Context) (candidate.Holder, error) {
 	return j.candidate.Read(ctx, j.settings.Expiry)
 }
@@ -59,7 +59,7 @@ func (j *Job) ReadControl(ctx context.Context) (Control, error) {
 	return readControl(ctx, j.settings.Manager, j.candidate.Keys)
 }
 
-// Send stores a request to the job that has this Since.
+// Send stores a request. since is the Job.Since that the caller knows.
 func (j *Job) Send(ctx context.Context, request Request, since time.Time) error {
 	return request.Send(ctx, j.settings.Manager, j.candidate.Keys, since)
 }

@@ -18,13 +18,16 @@ import (
 type Outcome string
 
 const (
-	Running   Outcome = "running" // or its process has died
+	// Running also stays in the record if the run's process has died.
+	Running   Outcome = "running"
 	Succeeded Outcome = "succeeded"
 	Failed    Outcome = "failed"
-	Cancelled Outcome = "cancelled" // by a request to stop it
-	Ended     Outcome = "ended"     // its result is unknown
+	// Cancelled means that a request has stopped the run.
+	Cancelled Outcome = "cancelled"
+	// Ended means that the result is unknown.
+	Ended Outcome = "ended"
 
-	// Interrupted is never stored in the last run, which stays Running so that it is taken over.
+	// Interrupted is never stored in the record. An interrupted run stays Running there, so that a replica takes it over.
 	Interrupted Outcome = "interrupted"
 )
 
@@ -33,50 +36,74 @@ type Run struct {
 	Tick     time.Time `json:"tick,omitzero"`
 	Identity string    `json:"identity,omitempty"`
 	Fence    uint64    `json:"fence,omitempty"`
-	Attempt  int       `json:"attempt,omitempty"` // from 1 for each tick
-	Start    time.Time `json:"start,omitzero"`
-	End      time.Time `json:"end,omitzero"`
-	Outcome  Outcome   `json:"outcome,omitempty"` // "" before the first run
-	Error    string    `json:"error,omitempty"`
-	ExitCode *int      `json:"exitCode,omitempty"` // of a command
+	// Attempt counts the runs of one tick, from 1.
+	Attempt int       `json:"attempt,omitempty"`
+	Start   time.Time `json:"start,omitzero"`
+	End     time.Time `json:"end,omitzero"`
+	// Outcome is empty before the first run.
+	Outcome Outcome `json:"outcome,omitempty"`
+	Error   string  `json:"error,omitempty"`
+	// ExitCode is set only by redlock run --once.
+	ExitCode *int `json:"exitCode,omitempty"`
 
-	Retried int       `json:"retried,omitempty"` // of the attempts, those that have followed a failure
-	RetryAt time.Time `json:"retryAt,omitzero"`  // if it has failed, and is repeated
+	// Retried counts the attempts that followed a failure.
+	Retried int `json:"retried,omitempty"`
+	// RetryAt is when a failed run is repeated. It is zero if no retry follows.
+	RetryAt time.Time `json:"retryAt,omitzero"`
 
 	// Unscheduled says that a command or another scheduler has run a job of package cronjob between two ticks.
 	Unscheduled bool `json:"unscheduled,omitempty"`
 
-	// Triggered says that the Tick is the time of a trigger, and none of the schedule.
+	// Triggered says that Tick is the time of a trigger, and not a tick of the schedule.
 	Triggered bool `json:"triggered,omitempty"`
 }
 
-// LastRun is what Redis knows of a job.
+// LastRun is the record that Redis keeps for a job.
 type LastRun struct {
 	Run
-	Through     time.Time `json:"through,omitzero"` // ticks up to this time are accounted for, except the one that is Waiting
+	// Through is the time up to which all ticks are accounted for, except the Waiting tick.
+	Through     time.Time `json:"through,omitzero"`
 	LastSuccess time.Time `json:"lastSuccess,omitzero"`
-	LastMissed  time.Time `json:"lastMissed,omitzero"` // a tick
+	// LastMissed is the latest tick that was missed.
+	LastMissed time.Time `json:"lastMissed,omitzero"`
 
-	// Only package cronjob stores these, and formats before 8 drop them.
-	Created     time.Time     `json:"created,omitzero"`     // the first Through of this record
-	Next        time.Time     `json:"next,omitzero"`        // the tick after Through, if there is one
-	Zone        string        `json:"zone,omitempty"`       // of the replica that has stored Next
-	ScheduledAt time.Time     `json:"scheduledAt,omitzero"` // when that replica began; zero if Next is unknown
-	Offset      time.Duration `json:"offset,omitempty"`     // from a tick to its run
+	// Only package cronjob stores the next three groups of fields. Formats before 8 drop the first group.
 
-	// Likewise, and formats before 9 drop them.
-	Since       time.Time  `json:"since,omitzero"`       // Job.Since
-	Suspend     bool       `json:"suspend,omitempty"`    // Job.Suspend of the replica that has stored Next
-	Suspension  Suspension `json:"suspension,omitzero"`  // the latest of the Control that a replica has seen
-	TriggeredAt time.Time  `json:"triggeredAt,omitzero"` // see triggersThrough
+	// Created is the first Through of this record.
+	Created time.Time `json:"created,omitzero"`
+	// Next is the first tick after Through, or zero.
+	Next time.Time `json:"next,omitzero"`
+	// Zone is the time zone of the replica that stored Next.
+	Zone string `json:"zone,omitempty"`
+	// ScheduledAt is when that replica got its schedule. It is zero if Next is unknown.
+	ScheduledAt time.Time `json:"scheduledAt,omitzero"`
+	// Offset is the delay from a tick to its run.
+	Offset time.Duration `json:"offset,omitempty"`
 
-	// Likewise, and formats before 11 drop them.
-	Waiting    time.Time `json:"waiting,omitzero"`     // a tick that was due when the job was changed, and has not begun
-	Fault      string    `json:"fault,omitempty"`      // of the Schedule, which is why there is no Next
-	AskedAt    time.Time `json:"askedAt,omitzero"`     // a replica with an older schedule asks whether any has this one
-	AnsweredAt time.Time `json:"answeredAt,omitzero"`  // when one last had it
-	FirstFence uint64    `json:"firstFence,omitempty"` // of the job's first run
-	Forgotten  Forgotten `json:"forgotten,omitzero"`   // the former job with this name
+	// Formats before 9 drop the next group.
+
+	// Since is the Job.Since. Suspend is the Job.Suspend of the replica that stored Next.
+	Since   time.Time `json:"since,omitzero"`
+	Suspend bool      `json:"suspend,omitempty"`
+	// Suspension is the latest Control.Suspension that a replica has seen.
+	Suspension Suspension `json:"suspension,omitzero"`
+	// TriggeredAt is the time up to which triggers have had their run.
+	TriggeredAt time.Time `json:"triggeredAt,omitzero"`
+
+	// Formats before 11 drop the next group.
+
+	// Waiting is a tick that was due when the job was changed, and has not begun.
+	Waiting time.Time `json:"waiting,omitzero"`
+	// Fault says why a broken Schedule gives no Next.
+	Fault string `json:"fault,omitempty"`
+	// AskedAt is when a replica with an older schedule asked whether any replica still has the stored schedule.
+	AskedAt time.Time `json:"askedAt,omitzero"`
+	// AnsweredAt is when a replica last confirmed that it has the stored schedule.
+	AnsweredAt time.Time `json:"answeredAt,omitzero"`
+	// FirstFence is the fencing token of the job's first run.
+	FirstFence uint64 `json:"firstFence,omitempty"`
+	// Forgotten is the tombstone of the former job with this name.
+	Forgotten Forgotten `json:"forgotten,omitzero"`
 
 	// CountedAgo is the time since the start of the last run that counts for redlock run --within, or 0. It is stored as the TTL of
 	// the key, so that no clocks are compared.
@@ -84,13 +111,14 @@ type LastRun struct {
 }
 
 const (
-	// Keep is the TTL of the key at the start of a run that counts.
+	// Keep is the TTL of the key at the start of a run that counts for redlock run --within.
 	Keep = 30 * 24 * time.Hour
 
-	maxError = 500 // bytes
+	// maxError limits the stored text of an error, in bytes.
+	maxError = 500
 )
 
-// IsEmpty reports whether no job is stored. One may have been forgotten.
+// IsEmpty reports whether r has no job. An empty record may still have the tombstone of a forgotten job.
 func (r LastRun) IsEmpty() bool { return r == LastRun{Forgotten: r.Forgotten} }
 
 // FirstTick returns the earliest tick that is not accounted for, or the zero Time.
@@ -102,7 +130,8 @@ func (r LastRun) IsScheduled() bool { return !r.ScheduledAt.IsZero() || !r.Creat
 // Begin returns r with a new run.
 func (r LastRun) Begin(tick time.Time, identity string, epoch uint64, now time.Time) LastRun {
 	if r.IsScheduled() {
-		r.TriggeredAt = cmp.Or(r.triggersThrough(), time.Unix(0, 0).UTC()) // never zero, so that a trigger can wait for the first run
+		// TriggeredAt must not stay zero. Otherwise triggersThrough would fall back to Start, and drop a trigger that waits for this run.
+		r.TriggeredAt = cmp.Or(r.triggersThrough(), time.Unix(0, 0).UTC())
 		r.FirstFence = r.firstFence(epoch)
 	}
 	former := r.Run
@@ -122,7 +151,7 @@ func (r LastRun) Begin(tick time.Time, identity string, epoch uint64, now time.T
 // BeginTriggered returns r with the run for a trigger.
 func (r LastRun) BeginTriggered(at time.Time, identity string, epoch uint64, now time.Time) LastRun {
 	tick := at.In(now.Location())
-	if now.Before(at) { // the clock of the caller is ahead
+	if now.Before(at) { // The clock of the trigger's sender is ahead.
 		tick = now
 	}
 	r.TriggeredAt, r.FirstFence, r.CountedAgo = at, r.firstFence(epoch), 0
@@ -141,8 +170,8 @@ func (r LastRun) firstFence(epoch uint64) uint64 {
 // maxEarly is how far the clock of a crontab may be ahead.
 const maxEarly = 30 * time.Second
 
-// BeginAt is Begin for a process that knows only when its scheduler has called it. If package cronjob runs the job too, the run
-// stands for that one's next tick, or for none. It never shifts the ticks.
+// BeginAt is Begin for a process that knows only when its scheduler called it. If package cronjob runs the job too, the run covers the Next
+// tick if that tick is due or near. Any other run is Unscheduled. BeginAt never shifts the ticks.
 func (r LastRun) BeginAt(called time.Time, identity string, epoch uint64, now time.Time) LastRun {
 	if r.ScheduledAt.IsZero() {
 		return r.Begin(called, identity, epoch, now)
@@ -159,14 +188,14 @@ func (r LastRun) BeginAt(called time.Time, identity string, epoch uint64, now ti
 // Takeovers returns how often the tick of r has been taken over.
 func (r Run) Takeovers() int { return r.Attempt - 1 - r.Retried }
 
-// HasStopped reports whether the process of r has noted its end, with or without a result. If it is still Running then, it was
-// interrupted, and its process has not died.
+// HasStopped reports whether the run's process has recorded an end, with or without a result. A run that has stopped and is still Running
+// was interrupted, but its process has not died.
 func (r Run) HasStopped() bool { return !r.End.IsZero() }
 
-// HasResult reports whether r has returned by itself.
+// HasResult reports whether r has both an end and a final outcome.
 func (r Run) HasResult() bool { return r.HasStopped() && r.Outcome != Running }
 
-// ErrUnknown is the result of a run that its scheduler does not tell.
+// ErrUnknown is the result of a run whose scheduler reports no result.
 var ErrUnknown = errors.New("the result is unknown")
 
 // ErrStopped is the result of a run that was stopped by a request.
@@ -194,7 +223,7 @@ func Read(ctx context.Context, m *redlock.Manager, key string) (r LastRun, err e
 	if err != nil || value == "" {
 		return r, err
 	}
-	if !strings.HasPrefix(value, "{") || json.Unmarshal([]byte(value), &r) != nil { // format 1 has only the identity
+	if !strings.HasPrefix(value, "{") || json.Unmarshal([]byte(value), &r) != nil { // Format 1 stores only the identity.
 		r = LastRun{Run: Run{Identity: value, Outcome: Ended, Start: time.Now().Add(ttl - Keep).Round(time.Second)}}
 	}
 	if ttl > 0 && !r.IsEmpty() {
@@ -203,13 +232,13 @@ func Read(ctx context.Context, m *redlock.Manager, key string) (r LastRun, err e
 	return r, nil
 }
 
-// Write stores r at key in a term. It tries for as long as the lease is held, and ctx lasts.
+// Write stores r at key in a term. It retries until the current validity of the lease ends, or until ctx ends.
 func Write(ctx context.Context, t *candidate.Term, key string, r LastRun) error {
 	value, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
-	// A full Redis renews the lease for ever, and stores nothing.
+	// The deadline is fixed here, because a Redis that is out of memory renews the lease for ever but refuses the write.
 	for begin, end := time.Now(), t.Lock.ValidUntil(); ; {
 		ttl := time.Duration(0)
 		if r.CountedAgo > 0 {

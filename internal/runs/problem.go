@@ -5,7 +5,7 @@ import "time"
 // Reason is the kind of a Problem, in one word. It is the label of a metric.
 type Reason string
 
-// Whoever reads Redis can find these.
+// Any reader of Redis can detect these reasons.
 const (
 	ReasonClock       Reason = "clock"
 	ReasonSchedule    Reason = "schedule"
@@ -15,7 +15,7 @@ const (
 	ReasonFailed      Reason = "failed"
 )
 
-// Only a replica of the job meets these.
+// Only a replica that has the job can detect these reasons.
 const (
 	ReasonRedis      Reason = "redis"
 	ReasonFenceFloor Reason = "fence-floor"
@@ -30,7 +30,7 @@ type Problem struct {
 	Text   string
 }
 
-// Problem returns that of s.
+// Problem returns the job's Problem, which is zero if all is well.
 func (s *Summary) Problem() Problem {
 	if !s.Bad {
 		return Problem{}
@@ -38,7 +38,7 @@ func (s *Summary) Problem() Problem {
 	return Problem{s.Reason, s.Result}
 }
 
-// SetProblem replaces that of s, unless p is zero.
+// SetProblem replaces the job's Problem, unless p is zero.
 func (s *Summary) SetProblem(p Problem) {
 	if p != (Problem{}) {
 		s.Reason, s.Result, s.Bad = p.Reason, p.Text, true

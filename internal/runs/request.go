@@ -10,7 +10,7 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Request returns the Control that follows when it is made at a time, of the job whose last run is r.
+// Request is a change to the Control of a job. It gets the current Control and record, and returns the new Control.
 type Request func(c Control, r LastRun, now time.Time) Control
 
 // Suspend lets all replicas skip the ticks of a job.
@@ -54,7 +54,7 @@ func Publish(known Control) Request {
 	}
 }
 
-// after returns now, unless this clock is behind one of these times.
+// after returns a time that is later than all the given times. The result is now, unless the local clock is behind.
 func after(now time.Time, times ...time.Time) time.Time {
 	if latest := Latest(times...); !now.After(latest) {
 		return latest.Add(time.Millisecond)
@@ -62,12 +62,12 @@ func after(now time.Time, times ...time.Time) time.Time {
 	return now
 }
 
-// requestTime is the TTL of the lock of a request.
-const requestTime = 10 * time.Second
+// requestLockTTL is the TTL of the lock that guards the Control.
+const requestLockTTL = 10 * time.Second
 
 // Send stores a request. since is the Job.Since that the caller knows, or the zero Time: Redis may not have that job yet.
 func (request Request) Send(ctx context.Context, m *redlock.Manager, keys candidate.Keys, since time.Time) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*requestTime) // the lock of a dead process has to expire
+	ctx, cancel := context.WithTimeout(ctx, 2*requestLockTTL) // The timeout leaves time for the lock of a dead process to expire.
 	defer cancel()
 	apply := func() (_ Control, isChanged bool, _ error) {
 		s, err := ReadState(ctx, m, keys)
@@ -78,7 +78,8 @@ func (request Request) Send(ctx context.Context, m *redlock.Manager, keys candid
 		return next, err == nil && next != before, err
 	}
 	_, isChanged, err := apply()
-	if isChanged { // otherwise the release would wake all replicas in vain
+	// A request that changes nothing takes no lock, because the release would wake all replicas.
+	if isChanged {
 		err = storeUnderLock(ctx, m, keys, apply)
 	}
 	if candidate.IsForbidden(err) {
@@ -88,14 +89,15 @@ func (request Request) Send(ctx context.Context, m *redlock.Manager, keys candid
 }
 
 func storeUnderLock(ctx context.Context, m *redlock.Manager, keys candidate.Keys, apply func() (_ Control, isChanged bool, _ error)) error {
-	// With the time as a floor, the counter can be deleted: a node that still has an old value does not hide the new ones.
+	// The clock is the floor of the tokens, so Forget can delete the counter. A node that keeps an old Control then cannot hide a new
+	// Control.
 	floor := func(context.Context) (uint64, error) { return uint64(time.Now().UnixMilli()), nil }
 	lock := m.NewLock(keys.ControlLock,
-		redlock.WithExpiry(requestTime), redlock.WithQuorumFencing(keys.ControlFence), redlock.WithFenceFloor(floor))
+		redlock.WithExpiry(requestLockTTL), redlock.WithQuorumFencing(keys.ControlFence), redlock.WithFenceFloor(floor))
 	if err := lock.Lock(ctx); err != nil {
 		return err
 	}
-	defer func() { _ = lock.Unlock(ctx) }() // a release that fails is repeated in the background
+	defer func() { _ = lock.Unlock(ctx) }() // A failed release is retried in the background.
 	c, isChanged, err := apply()
 	if !isChanged {
 		return err

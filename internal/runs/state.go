@@ -27,7 +27,7 @@ func ReadState(ctx context.Context, m *redlock.Manager, keys candidate.Keys) (s 
 func readControl(ctx context.Context, m *redlock.Manager, keys candidate.Keys) (c Control, err error) {
 	value, _, err := m.Load(ctx, keys.Control)
 	if err != nil || json.Unmarshal([]byte(value), &c) != nil {
-		return Control{}, err // the next request replaces one that is damaged
+		return Control{}, err // A damaged Control counts as empty, and the next request replaces it.
 	}
 	return c, nil
 }
@@ -37,11 +37,13 @@ func (s State) Requests() Control {
 	return s.Control.Merge(Control{Suspension: s.Record.Suspension}).For(s.Shown())
 }
 
-// Preview is a schedule that a replica cannot store in the record yet, because a lock delay or a run keeps it from the lease. It only
-// tells people what to expect. No replica acts on it.
+// Preview is a schedule that a replica cannot store in the record yet, because a lock delay or a run blocks the lease. A Preview only tells
+// people what to expect. No replica acts on a Preview.
 type Preview struct {
-	Over        string        `json:"over"`  // the revision of the record; the Preview is void for any other
-	Until       time.Time     `json:"until"` // its replica renews it, unless that is gone
+	// Over is the revision of the record that the Preview applies to. The Preview is void for any other revision.
+	Over string `json:"over"`
+	// Until is when the Preview expires, unless its replica renews it.
+	Until       time.Time     `json:"until"`
 	Next        time.Time     `json:"next,omitzero"`
 	Offset      time.Duration `json:"offset,omitempty"`
 	ScheduledAt time.Time     `json:"scheduledAt"`
@@ -55,7 +57,7 @@ func (r LastRun) revision() string {
 	return fmt.Sprintf("%d.%d.%d", r.Through.UnixMilli(), r.End.UnixMilli(), r.Forgotten.At.UnixMilli())
 }
 
-// At returns s without a Preview that has expired by a time.
+// At returns s without its Preview if the Preview has expired by t.
 func (s State) At(t time.Time) State {
 	if p := s.Control.Preview; p != nil && !p.Until.After(t) {
 		s.Control.Preview = nil
@@ -66,7 +68,7 @@ func (s State) At(t time.Time) State {
 // Shown returns the record as people should see it: with the Preview.
 func (s State) Shown() LastRun { return s.WithPreview(s.Record) }
 
-// WithPreview is Shown for a record r that a replica has yet to store.
+// WithPreview returns r with the schedule of the Preview, if the Preview is valid and newer. r need not be stored yet.
 func (s State) WithPreview(r LastRun) LastRun {
 	p := s.Control.Preview
 	if p == nil || p.Over != s.Record.revision() || !p.ScheduledAt.After(r.ScheduledAt) {
@@ -79,7 +81,8 @@ func (s State) WithPreview(r LastRun) LastRun {
 	return r
 }
 
-// PreviewOf returns a Preview of the schedule in r, or nil if people see that schedule already, or a newer one, and will for a while.
+// PreviewOf returns a Preview of the schedule in r. It returns nil if Shown has that schedule or a newer schedule already, and keeps it for
+// another Tolerance.
 func (s State) PreviewOf(r LastRun, now time.Time) *Preview {
 	shown := s.At(now.Add(Tolerance)).Shown()
 	isSame := r.Next.Equal(shown.Next) && r.Offset == shown.Offset && r.Suspend == shown.Suspend && r.Since.Equal(shown.Since)

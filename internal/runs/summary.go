@@ -12,13 +12,17 @@ import (
 // Summary is the state of a job, for people.
 type Summary struct {
 	LastRun
-	IsRunning   bool      `json:"running"`
-	IsSuspended bool      `json:"suspended"`              // by a request, or by its program
-	IsTriggered bool      `json:"triggerWaits,omitempty"` // and that run has not begun
-	NextRun     time.Time `json:"nextRun,omitzero"`       // of a retry, or of the next tick unless it is suspended
-	Result      string    `json:"result"`                 // the text of the Problem, or else the Outcome
-	Bad         bool      `json:"bad,omitempty"`
-	Reason      Reason    `json:"reason,omitempty"` // if it is Bad
+	IsRunning bool `json:"running"`
+	// IsSuspended means that a request or Job.Suspend has suspended the job.
+	IsSuspended bool `json:"suspended"`
+	// IsTriggered means that a trigger waits for its run.
+	IsTriggered bool `json:"triggerWaits,omitempty"`
+	// NextRun is when the next retry or tick is due. Suspended ticks do not count.
+	NextRun time.Time `json:"nextRun,omitzero"`
+	// Result is the text of the Problem if Bad is set. Otherwise it describes the Outcome.
+	Result string `json:"result"`
+	Bad    bool   `json:"bad,omitempty"`
+	Reason Reason `json:"reason,omitempty"`
 }
 
 // Summarize returns the state of a job, or nil if there is none, or if the Redis user may not read it. held is the fencing token of
@@ -31,11 +35,13 @@ func Summarize(ctx context.Context, m *redlock.Manager, keys candidate.Keys, hel
 	return NewSummary(s.Shown(), s.Requests(), held, time.Now()), nil
 }
 
-// Observe reads what a Summary is made of: the State as far as the Redis user may read it, and held anew if that is outdated.
+// Observe reads as much of the State as the Redis user may read. It also returns the fencing token of the lease. That token is read again
+// if the record has a run in progress with another token.
 func Observe(ctx context.Context, m *redlock.Manager, keys candidate.Keys, held uint64) (_ State, _ uint64, err error) {
 	var s State
 	s.Record, err = Read(ctx, m, keys.LastRun)
-	if err == nil && s.Record.Outcome == Running && s.Record.Fence != held { // it may have begun since, and even ended
+	if err == nil && s.Record.Outcome == Running && s.Record.Fence != held {
+		// The run may have begun, and even ended, since the caller read the lease.
 		s.Record, held, err = readWithHolder(ctx, m, keys)
 	}
 	if mayHavePreview := s.Record.IsEmpty() && held == 0; err == nil && (s.Record.IsScheduled() || mayHavePreview) {
@@ -55,7 +61,7 @@ func readWithHolder(ctx context.Context, m *redlock.Manager, keys candidate.Keys
 	return r, h.Epoch, err
 }
 
-// NewSummary describes the job with this record and these requests, whose lease has the fencing token held.
+// NewSummary describes a job by its record and its requests. held is the fencing token of the job's lease, or 0.
 func NewSummary(r LastRun, c Control, held uint64, now time.Time) *Summary {
 	s := &Summary{
 		LastRun: r, IsRunning: r.Outcome == Running && r.Fence == held, IsSuspended: c.Suspension.IsOn || r.Suspend, IsTriggered: r.Awaits(c),
@@ -89,7 +95,7 @@ func (s *Summary) TickDue() time.Time {
 	return s.FirstTick().Add(s.Offset)
 }
 
-// LastOutcome is the Outcome of the last run, or Interrupted if that is Running without its lease.
+// LastOutcome returns the Outcome of the last run. A run that is Running but no longer holds the lease counts as Interrupted.
 func (s *Summary) LastOutcome() Outcome {
 	if s.Outcome == Running && !s.IsRunning {
 		return Interrupted
