@@ -14,7 +14,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/textfile"
 )
 
-// URL schemes. With rediss instead of redis, they connect with TLS. valkey stands for redis.
+// These are the URL schemes. A scheme with rediss instead of redis connects with TLS. valkey is an alias of redis.
 const (
 	schemeServer   = "redis"
 	schemeSentinel = "redis-sentinel"
@@ -29,10 +29,12 @@ const (
 
 // address is the parsed address of one node: a server, a Sentinel deployment, or a Cluster.
 type address struct {
-	hosts    []string // host:port
-	socket   bool     // the host is the path of a Unix socket
-	cluster  bool
-	master   string // of a Sentinel deployment
+	// hosts has entries of the form host:port. If socket is set, the only entry is the path of a Unix socket.
+	hosts   []string
+	socket  bool
+	cluster bool
+	// master is the name of the primary in a Sentinel deployment.
+	master   string
 	db       int
 	tls      bool
 	user     string
@@ -57,7 +59,7 @@ func splitAddresses(list string) (addresses []string) {
 	return addresses
 }
 
-// parseAddresses reads a list. Its errors quote none of it, because a password can end up in any part.
+// parseAddresses parses a list of addresses. Its errors never quote the list, because a password can end up in any part.
 func parseAddresses(list string) (addresses []address, err error) {
 	if len(list) > maxListSize {
 		return nil, fmt.Errorf("the list has %d bytes: shorten it to at most %d MiB", len(list), maxListSize>>20)
@@ -69,7 +71,7 @@ func parseAddresses(list string) (addresses []address, err error) {
 	for i, word := range words {
 		a, err := parseAddress(word)
 		if i > 0 && strings.Contains(word, "@") && !strings.Contains(word, "://") && (a.password == "" || strings.Contains(list, "://")) {
-			err = errNoURL // the end of a password with a space
+			err = errNoURL // The word is probably the end of a password that contains a space.
 		}
 		if err != nil && len(words) > 1 {
 			err = fmt.Errorf("part %d of %d: %w", i+1, len(words), err)
@@ -176,7 +178,7 @@ func (a *address) setCredentials(userinfo string) (err error) {
 	return checkPasswordSize("a URL", a.password)
 }
 
-// setTail reads /db?db=number&master_name=name.
+// setTail parses the path and the query of a URL: /db?db=number&master_name=name.
 func (a *address) setTail(scheme, tail string) error {
 	u, err := url.Parse(tail)
 	if err != nil || u.Fragment != "" {
@@ -209,7 +211,7 @@ func (a *address) setTail(scheme, tail string) error {
 	return nil
 }
 
-// hostPort returns s with port, if s has none.
+// hostPort validates s, and returns it as host:port. port is the default.
 func hostPort(s, port string) (string, error) {
 	if strings.Contains(s, "=") {
 		return "", errConnectionString

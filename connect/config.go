@@ -60,7 +60,8 @@ type Config struct {
 	// for the OperationTimeout if that is longer.
 	Manager redlock.Config
 
-	sources map[string]string // by setting: the flag or the variable that has set it
+	// sources maps the name of a setting to the flag or variable that has set it.
+	sources map[string]string
 }
 
 // setting is a field of a Config as a flag.Value.
@@ -110,7 +111,7 @@ func (c *Config) settings() []*setting {
 // addAddresses leaves the parsing to Open: package flag would quote a bad value, with its password.
 func (c *Config) addAddresses(list string) error {
 	if c.sources["redis"] == "" {
-		c.Addresses = nil // the program's default
+		c.Addresses = nil // The first address from the user replaces the program's default.
 	}
 	c.Addresses = append(c.Addresses, list)
 	return nil
@@ -129,7 +130,7 @@ func (s *setting) Set(value string) error {
 }
 
 func (s *setting) String() string {
-	if s.get == nil { // package flag asks a zero value
+	if s.get == nil { // Package flag calls String on a zero value.
 		return ""
 	}
 	return s.get()
@@ -137,7 +138,7 @@ func (s *setting) String() string {
 
 func (s *setting) IsBoolFlag() bool { return s.kind == "bool" }
 
-// Type is for package pflag.
+// Type implements the Value interface of package pflag.
 func (s *setting) Type() string { return s.kind }
 
 // BindFlags adds flags for c, whose fields are their defaults. With the name "redis" they are --redis, --redis-user,
@@ -150,7 +151,7 @@ func (c *Config) BindFlags(flags *flag.FlagSet, name string) {
 		}
 		s.config, s.source = c, "--"+full
 		flags.Var(s, full, s.usage)
-		if f := flags.Lookup(full); f.DefValue == "0s" { // which stands for the Manager's default
+		if f := flags.Lookup(full); f.DefValue == "0s" { // Zero stands for the Manager's default, so the help hides it.
 			f.DefValue = ""
 		}
 	}
@@ -159,7 +160,7 @@ func (c *Config) BindFlags(flags *flag.FlagSet, name string) {
 // ReadEnvironment sets the fields that no flag has set from REDLOCK_REDIS, REDLOCK_USER, REDLOCK_PASSWORD_FILE and so on, and the
 // passwords from REDLOCK_PASSWORD and REDLOCK_SENTINEL_PASSWORD. Call it after the flags are parsed.
 func (c *Config) ReadEnvironment() error {
-	c.sources = maps.Clone(c.sources) // c may be a copy
+	c.sources = maps.Clone(c.sources) // c may be a copy that shares the map with its original.
 	for _, s := range c.settings() {
 		s.config, s.source = c, textfile.Variable(s.name)
 		value, given := os.LookupEnv(s.source)
@@ -175,7 +176,7 @@ func (c *Config) ReadEnvironment() error {
 	return nil
 }
 
-// nameOf returns what the user calls a setting.
+// nameOf returns the flag, variable or field through which the user gave a setting.
 func (c *Config) nameOf(setting, field string) string {
 	return cmp.Or(c.sources[setting], "connect.Config."+field)
 }
@@ -207,7 +208,8 @@ func (c *Config) addresses() (all []address, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
-		if len(addresses) == 0 { // such as an unset variable of a shell: a default could elect a second leader
+		// An empty list may come from an unset shell variable. Falling back to a default could elect a second leader.
+		if len(addresses) == 0 {
 			return nil, fmt.Errorf("%s is %q: there is no address in it; give one, or leave the setting out", name, list)
 		}
 		all = append(all, addresses...)

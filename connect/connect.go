@@ -18,7 +18,8 @@ type Connection struct {
 	// Nodes has one entry for each address, in their order.
 	Nodes []Node
 
-	awaitFollowers func() // nil if Open has not made the Connection
+	// awaitTrackers is nil unless Open made the Connection.
+	awaitTrackers func()
 }
 
 // Node is one Redis of a Connection.
@@ -57,29 +58,29 @@ func Open(c Config) (*Connection, error) {
 	}
 	conn := new(Connection)
 	var nodes []redlock.Node
-	var followers []*follower
+	var trackers []*tracker
 	for _, a := range addresses {
-		client, follower, err := c.newClient(a, s)
+		client, t, err := c.newClient(a, s)
 		if err != nil {
 			return nil, errors.Join(err, conn.closeClients())
 		}
 		conn.Nodes, nodes = append(conn.Nodes, Node{a.String(), client}), append(nodes, client)
-		if follower != nil {
-			followers = append(followers, follower)
+		if t != nil {
+			trackers = append(trackers, t)
 		}
 	}
 	if conn.Manager, err = redlock.NewWithConfig(c.Manager, nodes...); err != nil {
 		return nil, errors.Join(err, conn.closeClients())
 	}
-	conn.awaitFollowers = follow(followers, conn.Manager.Done())
+	conn.awaitTrackers = startTrackers(trackers, conn.Manager.Done())
 	return conn, nil
 }
 
 // Close closes the Manager, and then the clients. It may be called again.
 func (c *Connection) Close() error {
-	_ = c.Manager.Close() // it fails while a client waits for a silent node, which ends now
-	if c.awaitFollowers != nil {
-		defer c.awaitFollowers() // a follower may wait for a client as well
+	_ = c.Manager.Close() // Close fails if a client still waits for a silent node. Closing the clients ends that wait.
+	if c.awaitTrackers != nil {
+		defer c.awaitTrackers() // The clients are closed first, because a tracker may be waiting for its client.
 	}
 	return c.closeClients()
 }

@@ -10,19 +10,21 @@ import (
 	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
-// connections are those of one client, sorted by the server that they have reached. It is safe for concurrent use.
+// connections groups the connections of one client by the server that they have reached. It is safe for concurrent use.
 //
-// go-redis does not say to which connection a login belongs. So a login counts for all that were dialled since the last one. If
-// they have reached different servers, the next login shows that, and makes all of them stale.
+// go-redis does not say to which connection a login belongs. So a login counts for all connections dialled since the previous login. If
+// those connections have reached different servers, the next login reveals the difference and makes all of them stale.
 type connections struct {
-	mu        sync.Mutex
-	server    wire.Server // of the latest login that has told an ID
+	mu sync.Mutex
+	// server is the latest server that has reported an ID.
+	server    wire.Server
 	lastLogin time.Time
 
-	// Each list may have connections that are closed.
-	dialled []net.Conn // since the last login
-	current []net.Conn // to server
-	stale   []net.Conn // to an earlier one
+	// dialled has the connections made since the last login. The connections in current lead to server, and those in stale lead to an
+	// earlier server. Each list may contain closed connections.
+	dialled []net.Conn
+	current []net.Conn
+	stale   []net.Conn
 }
 
 func (c *connections) add(conn net.Conn) {
@@ -31,8 +33,8 @@ func (c *connections) add(conn net.Conn) {
 	c.dialled = append(slices.DeleteFunc(c.dialled, isClosed), conn)
 }
 
-// noteLogin records a login of the client at a server. It reports whether connections to another server are open.
-func (c *connections) noteLogin(server wire.Server) (hasStale bool) {
+// recordLogin records a login of the client at a server. It reports whether connections to another server are open.
+func (c *connections) recordLogin(server wire.Server) (hasStale bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.switchTo(server)
@@ -50,7 +52,7 @@ func (c *connections) takeStale(primary wire.Server) (stale []net.Conn) {
 	return stale
 }
 
-// switchTo makes server the current one, unless it has no ID. The caller holds c.mu.
+// switchTo makes server the current server, unless it has no ID. The caller holds c.mu.
 func (c *connections) switchTo(server wire.Server) {
 	if server.HasID() {
 		if c.server.HasID() && c.server.RunID != server.RunID {
@@ -61,7 +63,7 @@ func (c *connections) switchTo(server wire.Server) {
 	c.stale = slices.DeleteFunc(c.stale, isClosed)
 }
 
-// hasID reports whether a server has told its ID.
+// hasID reports whether any server has reported its ID.
 func (c *connections) hasID() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -74,7 +76,7 @@ func (c *connections) loggedInAt() time.Time {
 	return c.lastLogin
 }
 
-// open returns all that are not closed.
+// open returns all connections that are not closed.
 func (c *connections) open() []net.Conn {
 	c.mu.Lock()
 	defer c.mu.Unlock()

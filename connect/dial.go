@@ -22,10 +22,13 @@ type dialer struct {
 	secrets    *secrets
 	serverName string
 	timeout    time.Duration
-	mustLookUp bool // an IP from before will not do: see redlock.Config.AddressTTL
+	// mustLookUp forbids the fallback to a remembered IP. See redlock.Config.AddressTTL.
+	mustLookUp bool
 	ips        knownIPs
 
-	expectsNameless atomic.Bool // it saves a handshake, and does not change what is accepted: see nameless.go
+	// expectsNameless means that the last certificate was nameless. It only saves a handshake, and never changes which certificates are
+	// accepted. See nameless.go.
+	expectsNameless atomic.Bool
 }
 
 // dialTCP connects to a host:port.
@@ -53,7 +56,7 @@ func (d *dialer) open(ctx context.Context, addr string, timeout time.Duration, t
 	host, _, _ := net.SplitHostPort(addr)
 	conn, err := d.openAs(ctx, addr, cmp.Or(d.serverName, host), tcp)
 	var mismatch x509.HostnameError
-	if d.serverName == "" && isIP(host) && errors.As(err, &mismatch) { // a Cluster or a Sentinel has named the server by its IP
+	if d.serverName == "" && isIP(host) && errors.As(err, &mismatch) { // A Cluster or a Sentinel has named the server by its IP.
 		for _, given := range d.hosts {
 			if name, _, _ := net.SplitHostPort(given); !isIP(name) && mismatch.Certificate.VerifyHostname(name) == nil {
 				return d.openAs(ctx, addr, name, tcp)
@@ -63,7 +66,7 @@ func (d *dialer) open(ctx context.Context, addr string, timeout time.Duration, t
 	return conn, err
 }
 
-// openAs connects to a server whose certificate has serverName, or is a nameless one from the CA file.
+// openAs connects to a server. The server's certificate must be valid for serverName, or be a nameless certificate from the CA file.
 func (d *dialer) openAs(ctx context.Context, addr, serverName string, tcp dialTCP) (net.Conn, error) {
 	if d.expectsNameless.Load() {
 		conn, err := d.openOnce(ctx, addr, serverName, tcp, d.secrets.verifyNameless)
@@ -116,7 +119,7 @@ type tlsConn struct {
 
 func (c tlsConn) SyscallConn() (syscall.RawConn, error) { return c.socket.SyscallConn() }
 
-// handshake is a hook for the first commands of a connection, and of a Cluster client.
+// handshake is a client hook. It retries and explains failed logins, and corrects the TLS ports that a Cluster client discovers.
 type handshake struct{ tls bool }
 
 func (handshake) DialHook(next redis.DialHook) redis.DialHook { return next }
@@ -134,14 +137,14 @@ func (h handshake) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 			return next(ctx, cmd)
 		}
 		last := &cmd.Args()[len(cmd.Args())-1]
-		password, ok := (*last).(string) // without one, HELLO ends with a number
+		password, ok := (*last).(string) // Without a password, HELLO ends with a number.
 		if !ok {
 			return h.explain(next(ctx, cmd))
 		}
 		return h.explain(trySpellings(password, func(p string) error {
 			*last = p
 			err := next(ctx, cmd)
-			if redis.HasErrorPrefix(err, "unknown command") { // the server quotes the arguments
+			if redis.HasErrorPrefix(err, "unknown command") { // The server's error quotes the arguments, including the password.
 				return refusal("ERR unknown command " + cmd.Name())
 			}
 			return err
@@ -149,8 +152,8 @@ func (h handshake) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	}
 }
 
-// useTLSPorts corrects the reply from which go-redis v9.24 learns the nodes of a Cluster. It does not know that our Dialer has
-// TLS, and would take the plain port of each node, or without one the port of the node that it has asked.
+// useTLSPorts corrects the reply from which go-redis v9.24 learns the nodes of a Cluster. go-redis does not know that our Dialer uses TLS,
+// so it would take each node's plain port. For a node without a plain port, it would take the port of the node that replied.
 func useTLSPorts(reply *redis.ClusterShardsCmd) {
 	for _, shard := range reply.Val() {
 		for i, node := range shard.Nodes {
@@ -159,13 +162,13 @@ func useTLSPorts(reply *redis.ClusterShardsCmd) {
 	}
 }
 
-// refusal is an answer of the server in our words.
+// refusal is a Redis error whose text this package has replaced.
 type refusal string
 
 func (r refusal) Error() string { return string(r) }
 func (refusal) RedisError()     {}
 
-// explain says why a server may close a new connection.
+// explain adds the likely causes to err if the server has closed a new connection.
 func (h handshake) explain(err error) error {
 	if !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.EPIPE) {
 		return err
@@ -175,5 +178,6 @@ func (h handshake) explain(err error) error {
 		want = "a client certificate"
 	}
 	why := fmt.Errorf("the server closed the connection at HELLO: it may want %s, or be a proxy that does not know HELLO or has no Redis behind it", want)
-	return fmt.Errorf("%w", &net.OpError{Op: "dial", Err: why}) // go-redis unwraps it once; "dial" proves that nothing was sent
+	// go-redis unwraps the error once, hence the extra wrapping. The Op "dial" tells callers that their command was not sent.
+	return fmt.Errorf("%w", &net.OpError{Op: "dial", Err: why})
 }

@@ -17,59 +17,61 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// refusedInterval is for how long a server that has refused INFO is not asked again. Each refusal is an entry in the ACL log.
+// refusedInterval is the pause before INFO is sent again to a server that has refused it. Each refusal adds an entry to the ACL log.
 const refusedInterval = 10 * time.Minute
 
-// follower keeps the client of one address with the server that the address leads to. A busy connection is never dialled again, so
-// it would stay with a former primary that lives on.
+// tracker keeps a client connected to the server that its address currently leads to. go-redis never redials a busy connection, so the
+// client would otherwise stay with a former primary that is still running.
 //
-// Each connection asks at its login which server it has reached. From time to time the follower makes a connection of its own, and
-// closes those that have reached another server. It does so only when a primary has answered: a failure of DNS, a full server or a
-// wrong password costs nothing while the old connections work.
-type follower struct {
-	dialer  *dialer
-	client  *redis.Client
-	options redis.Options // of the client, without the follower's part
+// Each connection asks at its login which server it has reached. From time to time the tracker opens a connection of its own, and closes
+// the connections that lead to another server. It closes them only after a primary has answered. So a failure of DNS, a full server or a
+// wrong password does no harm while the old connections work.
+type tracker struct {
+	dialer *dialer
+	client *redis.Client
+	// options are the client's options without the tracker's Dialer and OnConnect.
+	options redis.Options
 	log     logr.Logger
 	pacer   *pacer
 	conns   connections
 
-	refusedAt atomic.Pointer[time.Time] // when INFO was last refused
+	// refusedAt is when the server last refused INFO.
+	refusedAt atomic.Pointer[time.Time]
 }
 
-// newFollower returns a follower, with a new client for a Manager with this Config.
-func newFollower(o *redis.Options, d *dialer, manager redlock.Config) *follower {
-	patience := lookupPatience
+// newTracker returns a tracker with a new client.
+func newTracker(o *redis.Options, d *dialer, manager redlock.Config) *tracker {
+	checkTimeout := lookupTimeout
 	if timeout := manager.OperationTimeout; timeout > 0 {
-		patience = min(patience, timeout/5*2) // a command keeps more than half of its time
+		checkTimeout = min(checkTimeout, timeout/5*2) // A command keeps more than half of its timeout.
 	}
-	f := &follower{dialer: d, options: *o, log: manager.Logger, pacer: newPacer(patience)}
-	o.Dialer, o.OnConnect = f.dial, f.onLogin
-	f.client = redis.NewClient(o)
-	f.client.AddHook(f.pacer)
-	return f
+	t := &tracker{dialer: d, options: *o, log: manager.Logger, pacer: newPacer(checkTimeout)}
+	o.Dialer, o.OnConnect = t.dial, t.onLogin
+	t.client = redis.NewClient(o)
+	t.client.AddHook(t.pacer)
+	return t
 }
 
-func (f *follower) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	conn, err := f.dialer.dial(ctx, network, addr)
+func (t *tracker) dial(ctx context.Context, network, addr string) (net.Conn, error) {
+	conn, err := t.dialer.dial(ctx, network, addr)
 	if err == nil {
-		f.conns.add(conn)
+		t.conns.add(conn)
 	}
 	return conn, err
 }
 
 // onLogin is the OnConnect of the client.
-func (f *follower) onLogin(ctx context.Context, conn *redis.Conn) error {
-	info, err := f.askInfo(ctx, conn)
-	if err == nil && f.conns.noteLogin(info.Server()) {
-		f.pacer.request()
+func (t *tracker) onLogin(ctx context.Context, conn *redis.Conn) error {
+	info, err := t.askInfo(ctx, conn)
+	if err == nil && t.conns.recordLogin(info.Server()) {
+		t.pacer.request()
 	}
 	return err
 }
 
-// askInfo returns no fields if the server refuses. An error is that of the connection.
-func (f *follower) askInfo(ctx context.Context, conn redis.Cmdable) (wire.Info, error) {
-	if !f.mayAskInfo() {
+// askInfo sends INFO. If the server refuses the command, the result is empty. An error means that the connection has failed.
+func (t *tracker) askInfo(ctx context.Context, conn redis.Cmdable) (wire.Info, error) {
+	if !t.mayAskInfo() {
 		return nil, nil
 	}
 	text, err := conn.Info(ctx).Result()
@@ -78,54 +80,56 @@ func (f *follower) askInfo(ctx context.Context, conn redis.Cmdable) (wire.Info, 
 	}
 	if redis.HasErrorPrefix(err, "NOPERM") {
 		now := time.Now()
-		f.refusedAt.Store(&now)
+		t.refusedAt.Store(&now)
 	}
 	return wire.ParseInfo(text), nil
 }
 
-func (f *follower) mayAskInfo() bool {
-	at := f.refusedAt.Load()
+func (t *tracker) mayAskInfo() bool {
+	at := t.refusedAt.Load()
 	return at == nil || time.Since(*at) >= refusedInterval
 }
 
-// follow runs the followers until the Manager is closed. Programs may close that and its clients without Connection.Close.
-func follow(followers []*follower, closed <-chan struct{}) (wait func()) {
+// startTrackers runs the trackers until the Manager is closed. The trackers do not rely on Connection.Close, because a program may close
+// the Manager and the clients directly.
+func startTrackers(trackers []*tracker, closed <-chan struct{}) (wait func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
 		<-closed
 		cancel()
 	})
-	for _, f := range followers {
-		running.Go(func() { f.pacer.run(ctx, func() { f.check(ctx) }, f.conns.loggedInAt) })
+	for _, t := range trackers {
+		running.Go(func() { t.pacer.run(ctx, func() { t.check(ctx) }, t.conns.loggedInAt) })
 	}
 	return running.Wait
 }
 
 // check closes the connections to a server that the address no longer leads to.
-func (f *follower) check(ctx context.Context) {
-	stale := f.findStale(ctx)
+func (t *tracker) check(ctx context.Context) {
+	stale := t.findStale(ctx)
 	if len(stale) > 0 {
-		f.log.Info("The address leads to another primary: leaving the old one", "redis", f.dialer.String())
+		t.log.Info("The address leads to another primary: leaving the old one", "redis", t.dialer.String())
 	}
 	for _, conn := range stale {
 		_ = conn.Close()
 	}
 }
 
-// findStale tells servers apart by their ID, because a proxy or a Service keeps its IP. Without an ID, the IP has to do.
-func (f *follower) findStale(ctx context.Context) (stale []net.Conn) {
-	open := f.conns.open()
+// findStale returns the connections to a server that the address no longer leads to. It compares server IDs, because a proxy or a Service
+// keeps its IP in a failover. It compares IPs only if the server reports no ID.
+func (t *tracker) findStale(ctx context.Context) (stale []net.Conn) {
+	open := t.conns.open()
 	switch {
 	case len(open) == 0:
-	case f.knowsServer(ctx):
-		f.connectAnew(ctx, func(c *redis.Client) {
-			if info, _ := f.askInfo(ctx, c); !info.IsReplica() && info.Server().HasID() {
-				stale = f.conns.takeStale(info.Server())
+	case t.knowsServer(ctx):
+		t.connectAnew(ctx, func(c *redis.Client) {
+			if info, _ := t.askInfo(ctx, c); !info.IsReplica() && info.Server().HasID() {
+				stale = t.conns.takeStale(info.Server())
 			}
 		})
-	case f.hasLostAnIP(ctx, open):
-		f.connectAnew(ctx, func(c *redis.Client) {
+	case t.hasLostAnIP(ctx, open):
+		t.connectAnew(ctx, func(c *redis.Client) {
 			if isPrimary(ctx, c) {
 				stale = open
 			}
@@ -134,31 +138,32 @@ func (f *follower) findStale(ctx context.Context) (stale []net.Conn) {
 	return stale
 }
 
-// knowsServer reports whether the server of the client tells its ID. The user may have got the right to INFO since its login.
-func (f *follower) knowsServer(ctx context.Context) bool {
-	if !f.conns.hasID() {
-		ctx, cancel := context.WithTimeout(ctx, f.options.ReadTimeout)
+// knowsServer reports whether the client's server reports its ID. It asks again if the ID is unknown, because the Redis user may have been
+// granted INFO since the login.
+func (t *tracker) knowsServer(ctx context.Context) bool {
+	if !t.conns.hasID() {
+		ctx, cancel := context.WithTimeout(ctx, t.options.ReadTimeout)
 		defer cancel()
-		if info, _ := f.askInfo(ctx, f.client); info.Server().HasID() {
-			f.conns.noteLogin(info.Server())
+		if info, _ := t.askInfo(ctx, t.client); info.Server().HasID() {
+			t.conns.recordLogin(info.Server())
 		}
 	}
-	return f.conns.hasID() && f.mayAskInfo()
+	return t.conns.hasID() && t.mayAskInfo()
 }
 
-// isPrimary reports whether a server accepts this client and is no replica. It needs no right but that to PING.
+// isPrimary reports whether a server accepts this client and is not a replica. The Redis user needs only the right to PING.
 func isPrimary(ctx context.Context, c *redis.Client) bool {
 	pipe := c.Pipeline()
 	ping, hello := pipe.Ping(ctx), pipe.Hello(ctx, 3, "", "", "")
-	_, _ = pipe.Exec(ctx) // the commands have the errors
+	_, _ = pipe.Exec(ctx) // A failed command has an empty value.
 	return ping.Val() == "PONG" && hello.Val()["role"] != "replica"
 }
 
 // hasLostAnIP reports whether one of the connections is to an IP that the host no longer has.
-func (f *follower) hasLostAnIP(ctx context.Context, conns []net.Conn) bool {
-	ctx, cancel := context.WithTimeout(ctx, f.options.DialTimeout)
+func (t *tracker) hasLostAnIP(ctx context.Context, conns []net.Conn) bool {
+	ctx, cancel := context.WithTimeout(ctx, t.options.DialTimeout)
 	defer cancel()
-	host, _, _ := net.SplitHostPort(f.options.Addr)
+	host, _, _ := net.SplitHostPort(t.options.Addr)
 	if isIP(host) || host == "" {
 		return false
 	}
@@ -169,18 +174,18 @@ func (f *follower) hasLostAnIP(ctx context.Context, conns []net.Conn) bool {
 	})
 }
 
-// connectAnew calls use with a client of the server that the address leads to now, unless that cannot be reached.
-func (f *follower) connectAnew(ctx context.Context, use func(*redis.Client)) {
-	conn, err := f.dialer.dialAfterLookup(ctx, f.options.Addr)
+// connectAnew calls use with a client of the server that the address leads to now. It does nothing if that server is unreachable.
+func (t *tracker) connectAnew(ctx context.Context, use func(*redis.Client)) {
+	conn, err := t.dialer.dialAfterLookup(ctx, t.options.Addr)
 	if err != nil {
 		return
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	o := f.options
+	o := t.options
 	o.MaxRetries, o.Dialer = -1, func(context.Context, string, string) (net.Conn, error) { return conn, nil }
 	client := redis.NewClient(&o)
 	defer client.Close()
-	client.AddHook(handshake{tls: f.dialer.tls})
+	client.AddHook(handshake{tls: t.dialer.tls})
 	use(client)
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// connected returns the follower of a client that has a connection to addr.
-func connected(t *testing.T, addr string) *follower {
+// connected returns the tracker of a client that has a connection to addr.
+func connected(t *testing.T, addr string) *tracker {
 	t.Helper()
 	c := &Config{Addresses: []string{addr}}
 	addresses, err := c.addresses()
@@ -55,14 +55,14 @@ func TestAddressThatLeadsToAnotherPrimaryHasMoved(t *testing.T) {
 		"no server":        {nobody, false},
 	} {
 		f := connected(t, old.Addr())
-		f.options.Addr = c.addr // for new connections of the follower
+		f.options.Addr = c.addr // for new connections of the tracker
 		if got := hasMoved(t, f); got != c.want {
 			t.Errorf("%s: it has moved: %v, want %v", name, got, c.want)
 		}
 	}
 }
 
-func hasMoved(t *testing.T, f *follower) bool { return len(f.findStale(t.Context())) > 0 }
+func hasMoved(t *testing.T, f *tracker) bool { return len(f.findStale(t.Context())) > 0 }
 
 func TestEitherIDTellsAMove(t *testing.T) {
 	servers := redistest.StartN(t, 2)

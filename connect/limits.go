@@ -4,13 +4,17 @@ import "fmt"
 
 // The limits are far above any real use. They turn a wrong file or a runaway script into a quick refusal.
 const (
-	maxNodes        = 99       // each has a client, and gets every command
-	maxHosts        = 1000     // in one URL: the largest Cluster that Redis supports
-	maxListSize     = 1 << 20  // of one list of addresses
-	maxPasswordSize = 64 << 10 // the tokens of IAM and Entra ID have a few KiB
+	// maxNodes is low because each node has its own client and gets every command.
+	maxNodes = 99
+	// maxHosts limits the hosts in one URL to the size of the largest Cluster that Redis supports.
+	maxHosts = 1000
+	// maxListSize limits the bytes in one list of addresses.
+	maxListSize = 1 << 20
+	// maxPasswordSize leaves room for the tokens of IAM and Entra ID, which have a few KiB.
+	maxPasswordSize = 64 << 10
 )
 
-// checkPasswordSize does not tell the size, because that is part of the secret.
+// checkPasswordSize refuses a password that is too long. The error omits the length, which is part of the secret.
 func checkPasswordSize(setting, password string) error {
 	if len(password) > maxPasswordSize {
 		return fmt.Errorf("%s: the password is longer than %d KiB: give only the password", setting, maxPasswordSize>>10)

@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// lookupPatience is how long a new connection waits for DNS if the IP of its host is known from before. With a dead name server
+// lookupTimeout is how long a new connection waits for DNS if the IP of its host is known from before. With a dead name server
 // every lookup takes 5s.
-const lookupPatience = 200 * time.Millisecond
+const lookupTimeout = 200 * time.Millisecond
 
 // knownIPs remembers at which IP each host:port was last reached. It is safe for concurrent use.
 type knownIPs struct {
@@ -26,7 +26,7 @@ func (k *knownIPs) dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 	byName, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	lookup := time.AfterFunc(lookupPatience, giveUp)
+	lookup := time.AfterFunc(lookupTimeout, giveUp)
 	defer lookup.Stop()
 	onResolved := func(string, string, syscall.RawConn) error {
 		lookup.Stop()
@@ -55,7 +55,7 @@ func (k *knownIPs) get(addr string) string {
 	return k.byAddr[addr]
 }
 
-// set notes the IP of conn, or with nil that the known one does not work.
+// set records the IP at which conn has reached addr. A nil conn deletes the known IP.
 func (k *knownIPs) set(addr string, conn net.Conn) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

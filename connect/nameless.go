@@ -15,9 +15,10 @@ import (
 // A certificate is nameless if it has no subject alternative name. Go refuses it for every host. We accept it if the CA file
 // contains exactly that certificate, because the user has then said which key the server has.
 //
-// Go cannot leave out only the check of the name, and most authorities are nameless too, so the file does not tell which case we
-// have. So a dialer starts with Go's verification. If that refuses a nameless certificate from the file, the dialer connects again
-// with verifyNameless, which accepts nothing else. It keeps doing so until a server shows another certificate.
+// Go cannot skip only the check of the name. Most CA certificates are nameless too, so the file does not show whether it holds a CA or the
+// server's own certificate. A dialer therefore starts with Go's verification. If Go refuses a nameless certificate from the file, the
+// dialer connects again with verifyNameless, which accepts nothing else. The dialer keeps using verifyNameless until a server shows another
+// certificate.
 
 var oidSubjectAltName = asn1.ObjectIdentifier{2, 5, 29, 17}
 

@@ -13,30 +13,34 @@ import (
 )
 
 const (
-	// followInterval is the time between two checks of where an address leads, while the process takes or holds leases.
-	followInterval = 5 * time.Second
+	// checkInterval is the time between two checks of where an address leads, while the process takes or holds leases.
+	checkInterval = 5 * time.Second
 
-	// idleInterval is how long any other process goes without a login before it checks. Services throttle or bill logins.
+	// idleInterval is how long a process without leases goes without a login before it checks. The interval is long because hosted services
+	// throttle or bill logins.
 	idleInterval = time.Minute
 )
 
-// pacer decides when a follower checks its address. A lease on a former primary means a second leader, so no lease is taken or
-// renewed on a check that is older than followInterval. A process that does so all the time checks in the background. In one that
-// has been idle, the first such command waits for a check.
+// pacer decides when a tracker checks its address. A lease on a former primary means a second leader, so a command that takes or renews a
+// lease needs a check within the last checkInterval. A busy process checks in the background. After idling, the next lease command waits
+// for a check.
 //
-// It is a hook of the client, and is safe for concurrent use.
+// A pacer is a hook of the client, and is safe for concurrent use.
 type pacer struct {
-	patience time.Duration // of a command with a check: an outage of DNS must not cost a lease
-	wanted   chan struct{} // holds a token if a check was requested since the last one began
+	// checkTimeout limits how long a command waits for a check, so that an outage of DNS costs no lease.
+	checkTimeout time.Duration
+	// wanted holds a value if a check was requested since the last check began.
+	wanted chan struct{}
 
-	gate atomic.Pointer[chan struct{}] // commands wait until it is closed; nil if they need not
+	// gate blocks lease commands until the channel is closed. It is nil while commands need not wait.
+	gate atomic.Pointer[chan struct{}]
 }
 
-func newPacer(patience time.Duration) *pacer {
-	return &pacer{patience: patience, wanted: make(chan struct{}, 1)}
+func newPacer(checkTimeout time.Duration) *pacer {
+	return &pacer{checkTimeout: checkTimeout, wanted: make(chan struct{}, 1)}
 }
 
-// request asks for a check, followInterval after the last one at the earliest.
+// request asks for a check. Checks are at least checkInterval apart.
 func (p *pacer) request() {
 	select {
 	case p.wanted <- struct{}{}:
@@ -44,22 +48,23 @@ func (p *pacer) request() {
 	}
 }
 
-// run calls check until ctx ends. lastLogin returns when the client has last made a connection, which tells as much as a check.
+// run calls check whenever a check is due, until ctx ends. lastLogin returns when the client last made a connection. A login also shows
+// where the address leads, so it postpones the check of an idle process.
 func (p *pacer) run(ctx context.Context, check func(), lastLogin func() time.Time) {
-	for began := time.Now(); backoff.Sleep(ctx, followInterval-time.Since(began)); {
+	for began := time.Now(); backoff.Sleep(ctx, checkInterval-time.Since(began)); {
 		select {
 		case <-p.wanted:
 			began = time.Now()
 			check()
 		default:
-			began = p.rest(ctx, began, check, lastLogin)
+			began = p.checkAfterIdle(ctx, began, check, lastLogin)
 		}
 	}
 }
 
-// rest holds up the commands of holders until one of them comes or the process has been idle for too long, and a check has been
-// made. It returns when that check began.
-func (p *pacer) rest(ctx context.Context, lastCheck time.Time, check func(), lastLogin func() time.Time) (began time.Time) {
+// checkAfterIdle waits for the next lease command or for idleInterval, and then checks the address. Lease commands wait for that check, for
+// at most checkTimeout. The result is the time at which the check began.
+func (p *pacer) checkAfterIdle(ctx context.Context, lastCheck time.Time, check func(), lastLogin func() time.Time) (began time.Time) {
 	gate := make(chan struct{})
 	p.gate.Store(&gate)
 	open := sync.OnceFunc(func() {
@@ -71,13 +76,13 @@ func (p *pacer) rest(ctx context.Context, lastCheck time.Time, check func(), las
 	p.awaitRequest(ctx, lastCheck, lastLogin)
 	began = time.Now()
 	if ctx.Err() == nil {
-		defer time.AfterFunc(p.patience, open).Stop()
+		defer time.AfterFunc(p.checkTimeout, open).Stop()
 		check()
 	}
 	return began
 }
 
-// awaitRequest also returns when ctx ends, or when there has been no check and no login for idleInterval.
+// awaitRequest waits until a check is requested, ctx ends, or idleInterval has passed without a check or a login.
 func (p *pacer) awaitRequest(ctx context.Context, lastCheck time.Time, lastLogin func() time.Time) {
 	for {
 		idle := min(time.Since(lastCheck), time.Since(lastLogin()))
@@ -94,7 +99,7 @@ func (p *pacer) awaitRequest(ctx context.Context, lastCheck time.Time, lastLogin
 	}
 }
 
-// admit returns when the commands may be sent.
+// admit blocks until the commands may be sent. A lease command also requests a check.
 func (p *pacer) admit(ctx context.Context, commands ...redis.Cmder) {
 	for _, cmd := range commands {
 		if !wire.IsOfHolder(cmd.Args()) {

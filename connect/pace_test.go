@@ -27,7 +27,7 @@ type paced struct {
 
 // startPacer starts one whose checks take so long.
 func startPacer(t *testing.T, checkTime time.Duration) *paced {
-	p := &paced{pacer: newPacer(lookupPatience), t: t, begin: time.Now()}
+	p := &paced{pacer: newPacer(lookupTimeout), t: t, begin: time.Now()}
 	check := func() {
 		p.mu.Lock()
 		p.checks = append(p.checks, time.Since(p.begin))
@@ -111,8 +111,8 @@ func TestCheckThatHangsHoldsUpCommandsOnlyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := startPacer(t, 10*time.Second)
 		time.Sleep(30 * time.Second)
-		if waited := p.send(wire.Acquire); waited != lookupPatience {
-			t.Errorf("it has waited for %v, want %v", waited, lookupPatience)
+		if waited := p.send(wire.Acquire); waited != lookupTimeout {
+			t.Errorf("it has waited for %v, want %v", waited, lookupTimeout)
 		}
 		for range 30 {
 			time.Sleep(time.Second)
@@ -125,7 +125,7 @@ func TestCheckThatHangsHoldsUpCommandsOnlyOnce(t *testing.T) {
 
 func TestClientWorksAfterItsPacerHasEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &paced{pacer: newPacer(lookupPatience), t: t}
+		p := &paced{pacer: newPacer(lookupTimeout), t: t}
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
 		p.run(ctx, func() { t.Error("it has checked") }, time.Now)

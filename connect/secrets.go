@@ -17,14 +17,16 @@ import (
 	"github.com/ndyakov/go-redlock/internal/textfile"
 )
 
-// secret is a text that may come from a file, and change there.
+// secret is a password, a certificate or a key. It may come from a file whose content changes.
 type secret struct {
-	setting string // for errors
-	path    string // "" if it cannot be read again
-	last    atomic.Pointer[string]
+	// setting names the secret in errors.
+	setting string
+	// path is empty unless the secret is in a file that can be read again.
+	path string
+	last atomic.Pointer[string]
 }
 
-// openSecret returns the content of path, or without a path the text.
+// openSecret returns the secret in the file at path. If path is empty, the secret is text.
 func openSecret(setting, path, text string) (_ *secret, err error) {
 	s := &secret{setting: setting}
 	s.last.Store(&text)
@@ -32,13 +34,13 @@ func openSecret(setting, path, text string) (_ *secret, err error) {
 		return s, nil
 	}
 	info, err := os.Stat(path)
-	if err == nil || filepath.IsAbs(path) { // otherwise it may be the secret itself
+	if err == nil || filepath.IsAbs(path) { // Errors quote no other path, because the user may have given the secret itself.
 		s.setting = fmt.Sprintf("%s is %q", setting, path)
 	}
 	if text, err = readSecret(path); err != nil {
 		return nil, fmt.Errorf("%s: %w; give the name of a file that this process can read", s.setting, err)
 	}
-	if info != nil && info.Mode().IsRegular() { // not a pipe
+	if info != nil && info.Mode().IsRegular() { // A pipe cannot be read twice.
 		s.path = path
 	}
 	return s, nil
@@ -52,7 +54,7 @@ func readSecret(path string) (string, error) {
 	return text, err
 }
 
-// read returns the current text, or the last one while the file is missing or empty.
+// read returns the current text. While the file is missing or empty, it returns the last text that was read.
 func (s *secret) read() string {
 	if s.path != "" {
 		if text, err := readSecret(s.path); err == nil {
@@ -64,10 +66,10 @@ func (s *secret) read() string {
 
 func (s *secret) isSet() bool { return *s.last.Load() != "" }
 
-// readPEM is read for certificates and keys, in which white space has no meaning.
+// readPEM reads a certificate or a key, and repairs its white space.
 func (s *secret) readPEM() []byte { return []byte(textfile.TidyPEM(s.read())) }
 
-// checkSize refuses a password that is too long. It names the file, or without one the setting of the text.
+// checkSize refuses a password that is too long. The error names the file, or textSetting if there is no file.
 func (s *secret) checkSize(textSetting, file string) error {
 	if file == "" {
 		return checkPasswordSize(textSetting, s.read())
@@ -75,11 +77,12 @@ func (s *secret) checkSize(textSetting, file string) error {
 	return checkPasswordSize(s.setting, s.read())
 }
 
-// secrets are those of a Config.
+// secrets has the passwords and the TLS files of a Config.
 type secrets struct {
 	password, sentinelPassword, ca, cert, key *secret
 
-	caSetting string // for errors, also if there is no CA file
+	// caSetting names the setting of the CA file in errors, even if no file was given.
+	caSetting string
 }
 
 func (c *Config) openSecrets() (_ *secrets, failed error) {
@@ -110,7 +113,7 @@ func (c *Config) openSecrets() (_ *secrets, failed error) {
 		s.sentinelPassword.checkSize("REDLOCK_SENTINEL_PASSWORD or connect.Config.SentinelPassword", c.SentinelPasswordFile))
 }
 
-// nameOfCA is nameOf for a setting that the user may not have met yet.
+// nameOfCA names the setting of the CA file. If no file was given, it lists all ways to give the file.
 func (c *Config) nameOfCA() string {
 	if c.CAFile == "" {
 		return "the flag that ends in -ca, REDLOCK_CA or connect.Config.CAFile"
@@ -136,13 +139,14 @@ func (s *secrets) tlsConfig(serverName string) (*tls.Config, error) {
 	return c, nil
 }
 
-// credentials returns the function that gives each new connection to a its user and password.
+// credentials returns the function that supplies the user and the password for each new connection to the address.
 func (c *Config) credentials(a address, s *secrets) (func(context.Context) (string, string, error), error) {
 	if c.Credentials != nil {
 		return c.Credentials, nil
 	}
-	user := cmp.Or(c.User, a.user)                                 // not for errors: it may be a password without its colon
-	if user != "" && cmp.Or(s.password.read(), a.password) == "" { // the client would connect as the default user
+	// Errors must not quote user, which is the password if the URL lacks its colon.
+	user := cmp.Or(c.User, a.user)
+	if user != "" && cmp.Or(s.password.read(), a.password) == "" { // The client would connect as the default user.
 		return nil, errors.New("the Redis user has no password: give a password file or REDLOCK_PASSWORD; any text will do for a user with nopass")
 	}
 	return func(context.Context) (string, string, error) { return user, cmp.Or(s.password.read(), a.password), nil }, nil
@@ -151,14 +155,14 @@ func (c *Config) credentials(a address, s *secrets) (func(context.Context) (stri
 // authenticateAtSentinel is called for each new connection. go-redis itself takes only a constant password for Sentinels.
 func (s *secrets) authenticateAtSentinel(ctx context.Context, conn *redis.Conn) error {
 	password := s.sentinelPassword.read()
-	if password == "" || strings.Contains(conn.String(), "FailoverClient") { // its name for the primary
+	if password == "" || strings.Contains(conn.String(), "FailoverClient") { // FailoverClient is what go-redis calls the primary.
 		return nil
 	}
 	return trySpellings(password, func(p string) error { return conn.Hello(ctx, 3, "", p, "").Err() })
 }
 
-// trySpellings authenticates without what an editor or a shell may have left around the password, and then with it: the server
-// may have read the same Secret.
+// trySpellings authenticates with the trimmed password, because an editor or a shell may have left white space around it. If the server
+// refuses, trySpellings tries the untrimmed password, because the server may have read the same Secret.
 func trySpellings(password string, authenticate func(string) error) error {
 	trimmed := cmp.Or(textfile.Trim(password), password)
 	err := authenticate(trimmed)
