@@ -182,7 +182,7 @@ func (s electionStatus) renewalPeriod(h candidate.Holder) time.Duration {
 	switch {
 	case s.isJob && !s.LastRun.IsRunning: // the lease may outlast a run, for MinHold
 		return 0
-	case s.isJob && !h.Ranked: // a job in Go, and not redlock run --once
+	case s.isJob && !isRedlockRun(h):
 		return h.LeaseDuration() / 3
 	default:
 		return candidate.ProportionalRetryPeriod(h.LeaseDuration())

@@ -18,7 +18,8 @@ func main() {
 // interruption is the cause with which a signal ends the context of redlock. It wraps the exit status that a shell would return.
 type interruption struct {
 	signal syscall.Signal
-	later  <-chan os.Signal // what arrives afterwards, for the command of redlock run
+	// later delivers the signals after the first, which redlock run passes on to its command.
+	later <-chan os.Signal
 }
 
 func (i interruption) Error() string { return i.signal.String() }

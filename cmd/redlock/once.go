@@ -19,28 +19,26 @@ import (
 	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
-// beginRun records the start of the run in this term. It ends the candidate instead if the command has run already.
-func (r *runner) beginRun(term context.Context) (begun bool) {
-	last, err := runs.Read(term, r.redis.Manager, r.lastRunKey)
-	for end := time.Now().Add(r.leaseDuration); err != nil && !candidate.IsForbidden(err) && time.Now().Before(end) && backoff.Sleep(term, r.leaseDuration/60); {
-		last, err = runs.Read(term, r.redis.Manager, r.lastRunKey)
+// beginRun records the start of the run in this term. begun is false if the command has run already, or if an error leaves that open.
+func (r *runner) beginRun(leading context.Context, term *candidate.Term) (begun bool, _ error) {
+	last, err := runs.Read(leading, r.redis.Manager, r.lastRunKey)
+	end := time.Now().Add(r.leaseDuration)
+	for err != nil && !candidate.IsForbidden(err) && time.Now().Before(end) && backoff.Sleep(leading, r.leaseDuration/60) {
+		last, err = runs.Read(leading, r.redis.Manager, r.lastRunKey)
 	}
 	switch ago := countedAgo(last); {
 	case r.within == 0:
 	case err != nil:
-		r.finish(exitError{err, exitUnreachable})
-		return false
+		return false, exitError{err, exitUnreachable}
 	case ago > 0 && ago < r.started.Elapsed()+r.within:
-		r.noteSkipped(last.Identity, ago)
-		r.finish(nil)
-		return false
+		r.logSkipped(last.Identity, ago)
+		return false, nil
 	}
-	t := candidate.From(term)
-	r.lastRun = last.BeginAt(r.started.Time(), r.identity, t.Epoch, time.Now())
-	ctx, cancel := context.WithTimeout(term, r.redis.Timeout)
+	r.lastRun = last.BeginAt(r.started.Time(), r.identity, term.Epoch, time.Now())
+	ctx, cancel := context.WithTimeout(leading, r.redis.Timeout)
 	defer cancel()
-	_ = runs.Write(ctx, t, r.lastRunKey, r.lastRun) // only the end keeps others from running
-	return true
+	_ = runs.Write(ctx, term, r.lastRunKey, r.lastRun) // Only the recorded end keeps other machines from running the command.
+	return true, nil
 }
 
 // countedAgo returns the time since the start of the last run that makes others skip the command, or 0. A job in Go stores its runs
@@ -53,19 +51,19 @@ func countedAgo(last runs.LastRun) time.Duration {
 }
 
 // finishRun records the result of the run that began at a time.
-func (r *runner) finishRun(term context.Context, began boottime.Instant, result watchdog.Result) {
+func (r *runner) finishRun(leading context.Context, term *candidate.Term, began boottime.Instant, result watchdog.Result) {
 	var failure error
 	if result.Code != 0 {
 		failure = errors.New(cmp.Or(result.Error, fmt.Sprint("exit code ", result.Code)))
 	}
 	ended := r.lastRun.Finish(failure, time.Now())
 	ended.ExitCode = &result.Code
-	if r.within > 0 && isComplete(result, term.Err() != nil) {
+	if r.within > 0 && isComplete(result, leading.Err() != nil) {
 		ended.CountedAgo = began.Elapsed()
 	}
 	// While Redis is away, signals end redlock: the command has ended.
 	defer time.AfterFunc(r.redis.Timeout, func() { signal.Reset(os.Interrupt, syscall.SIGTERM) }).Stop()
-	if err := runs.Write(context.Background(), candidate.From(term), r.lastRunKey, ended); err != nil && ended.CountedAgo > 0 {
+	if err := runs.Write(context.Background(), term, r.lastRunKey, ended); err != nil && ended.CountedAgo > 0 {
 		r.g.log.Error(err, "The run could not be stored: another machine may run the command again", "lease", r.lease)
 	}
 }
@@ -76,8 +74,8 @@ func isComplete(result watchdog.Result, toldToEnd bool) bool {
 	return completed && (result.Code == 0 || !toldToEnd)
 }
 
-// noteSkipped logs that the command is skipped. It also prints that at a terminal, but not under cron, which would send it by mail.
-func (r *runner) noteSkipped(by string, ago time.Duration) {
+// logSkipped logs that the command is skipped. It also prints that at a terminal, but not under cron, which would send it by mail.
+func (r *runner) logSkipped(by string, ago time.Duration) {
 	r.g.log.Info("Nothing to do: the command has already run", "lease", r.lease, "by", by, "ago", ago.String())
 	if isInteractive() {
 		fmt.Fprint(r.g.stderr, line(fmt.Sprintf("redlock: nothing to do: %s has run %s %v ago, see --within", by, r.lease, ago.Round(time.Second))))

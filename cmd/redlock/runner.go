@@ -41,17 +41,22 @@ type runner struct {
 	runOptions
 	g     *globals
 	redis *conn.Connection
-	lease string // namespace/name
+	// lease is "namespace/name".
+	lease string
 	args  []string
 
 	lastRunKey string
-	lastRun    runs.LastRun // with --once
-	elector    *election.Elector
-	claimed    atomic.Bool // with --once: by lead or by giveUp, which decides the result
-	started    boottime.Instant
+	// lastRun is used only with --once.
+	lastRun runs.LastRun
+	elector *election.Elector
+	// claimed is used only with --once. Whichever of lead and giveUp sets it first decides the result.
+	claimed atomic.Bool
+	started boottime.Instant
 
-	end     context.CancelFunc // of the candidate
-	decided sync.Once          // result
+	// end stops the elector.
+	end context.CancelFunc
+	// decided lets only the first call of finish set result.
+	decided sync.Once
 	result  error
 }
 
@@ -82,7 +87,7 @@ func run(ctx context.Context, g *globals, o runOptions, name string, args []stri
 	config := election.Config{
 		Manager: r.redis.Manager, Namespace: g.namespace, Name: name, Identity: r.identity,
 		LeaseDuration:   r.leaseDuration,
-		RenewDeadline:   r.leaseDuration - time.Millisecond, // the watchdog ends the command before
+		RenewDeadline:   r.leaseDuration - time.Millisecond, // The watchdog ends the command before this deadline.
 		RetryPeriod:     candidate.ProportionalRetryPeriod(r.leaseDuration),
 		ReleaseOnCancel: true,
 		Priority:        int(o.priority),
@@ -91,7 +96,11 @@ func run(ctx context.Context, g *globals, o runOptions, name string, args []stri
 		ProofOfDeath:    r.proofOfDeath,
 		Logger:          g.log,
 		Callbacks: leaderelection.LeaderCallbacks{
-			OnStartedLeading: func(term context.Context) { r.lead(ctx, term) },
+			OnStartedLeading: func(leading context.Context) {
+				if isDone, err := r.lead(ctx, leading, candidate.From(leading)); isDone {
+					r.finish(err)
+				}
+			},
 			OnStoppedLeading: func() {},
 		},
 	}
@@ -114,7 +123,7 @@ func run(ctx context.Context, g *globals, o runOptions, name string, args []stri
 	if err := r.elector.Run(candidacy); err != nil {
 		return err
 	}
-	r.finish(context.Cause(ctx)) // unless the command has
+	r.finish(context.Cause(ctx)) // If no result is set yet, a signal or a closed pipe has ended ctx.
 	return r.result
 }
 
@@ -128,25 +137,32 @@ func catchHangUps() (release func()) {
 	return func() { signal.Stop(hangUps) }
 }
 
-// finish ends the candidate. run returns the first result.
+// finish stops the elector. The first call sets the result of run.
 func (r *runner) finish(result error) {
 	r.decided.Do(func() { r.result = result })
 	r.end()
 }
 
-// lead runs the command in a term, unless ctx has ended. It returns when the command and all processes that it started have ended.
-func (r *runner) lead(ctx, term context.Context) {
-	if r.once && (!r.claimed.CompareAndSwap(false, true) || !r.beginRun(term)) {
-		candidate.From(term).SetEffect(wire.DropEntry)
-		return
+// lead runs the command in a term, unless ctx has ended. It returns when the command and all its child processes have ended. leading is the
+// context of the term. If isDone is true, redlock must exit with err.
+func (r *runner) lead(ctx, leading context.Context, term *candidate.Term) (isDone bool, err error) {
+	if r.once {
+		if !r.claimed.CompareAndSwap(false, true) { // Whoever has set claimed also sets the result.
+			term.SetEffect(wire.DropEntry)
+			return false, nil
+		}
+		if begun, err := r.beginRun(leading, term); !begun {
+			term.SetEffect(wire.DropEntry)
+			return true, err
+		}
 	}
-	if ctx.Err() != nil { // a signal has arrived since the lease was acquired
-		return
+	if ctx.Err() != nil { // A signal has arrived since the lease was acquired.
+		return false, nil
 	}
 	signals := catchSignals()
 	defer signal.Stop(signals)
 	began := boottime.Now()
-	epoch, _ := election.EpochFrom(term)
+	epoch, _ := election.EpochFrom(leading)
 	command, err := watchdog.Start(watchdog.Options{
 		Args: r.args,
 		Env: []string{
@@ -156,125 +172,29 @@ func (r *runner) lead(ctx, term context.Context) {
 		Grace:         r.grace,
 	}, r.validUntil())
 	if err != nil {
-		r.finish(err)
-		return
+		return true, err
 	}
-	interrupted := r.supervise(ctx, term, command, signals)
+	interrupted := r.supervise(ctx, leading, command, signals)
 	result := command.Result()
-	lost := result.Lost || errors.Is(context.Cause(term), election.ErrLost)
-	if endedByItself := !lost && !interrupted && term.Err() == nil; endedByItself {
-		candidate.From(term).SetResult(fmt.Sprint("exit code ", result.Code))
+	lost := result.Lost || errors.Is(context.Cause(leading), election.ErrLost)
+	if endedByItself := !lost && !interrupted && leading.Err() == nil; endedByItself {
+		term.SetResult(fmt.Sprint("exit code ", result.Code))
 	}
 	if r.once && !lost {
-		r.finishRun(term, began, result)
+		r.finishRun(leading, term, began, result)
 	}
 	switch {
 	case result.Error != "" && !lost:
-		r.finish(exitError{errors.New(result.Error), result.Code})
+		return true, exitError{errors.New(result.Error), result.Code}
 	case lost && r.once:
-		r.finish(exitError{fmt.Errorf("the lease %s was lost: the command was ended", r.lease), exitLost})
-	case r.once, interrupted, result.Code != 0 && isClosedPipe(unix.Stdout): // it would fail again and again
-		r.finish(exitStatus(result.Code))
+		return true, exitError{fmt.Errorf("the lease %s was lost: the command was ended", r.lease), exitLost}
+	case r.once, interrupted, result.Code != 0 && isClosedPipe(unix.Stdout): // With a closed pipe, every restart would fail too.
+		return true, exitStatus(result.Code)
 	default:
 		r.g.log.Info("Command ended: waiting for the next turn", "lease", r.lease, "epoch", epoch, "exitCode", result.Code, "lost", lost)
-		_ = r.elector.StepDown(term) // others may lead; it fails only if the lease is lost
+		_ = r.elector.StepDown(leading) // StepDown fails only if the lease is lost.
+		return false, nil
 	}
-}
-
-// quitTime is how soon after SIGQUIT a command must end to count as stopped by it. Others only print their state, such as a JVM.
-const quitTime = 10 * time.Minute
-
-// catchSignals returns a channel with the signals that are only for the command. Call it before the command starts.
-func catchSignals() chan os.Signal {
-	signals := make(chan os.Signal, 16)
-	for _, sig := range []os.Signal{syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2} {
-		if !signal.Ignored(sig) {
-			signal.Notify(signals, sig)
-		}
-	}
-	return signals
-}
-
-// supervise tells the watchdog of renewals until the command has ended. It reports whether redlock was told to end, or a signal that
-// it passed on has ended the command. That is so after SIGQUIT, with which some services are stopped, and when the terminal is closed.
-//
-// The first SIGINT or SIGTERM ends ctx, and its cause has the later ones. So none is missed that arrives before the command starts,
-// and none is passed on twice.
-func (r *runner) supervise(ctx, term context.Context, command *watchdog.Command, signals <-chan os.Signal) (interrupted bool) {
-	renewals := time.NewTicker(r.leaseDuration / 60)
-	defer renewals.Stop()
-	var passed syscall.Signal
-	var quit time.Time // when SIGQUIT was passed on
-	hasTerminal, hungUp := watchdog.HasTerminal(), false
-	pass := func(sig os.Signal) {
-		passed = sig.(syscall.Signal)
-		hungUp = hungUp || passed == syscall.SIGHUP && hasTerminal
-		if passed == syscall.SIGQUIT {
-			quit = time.Now()
-		}
-		if !isFromTerminal(passed) {
-			command.Signal(passed)
-		}
-	}
-	var first interruption
-	stopped, over := ctx.Done(), term.Done()
-	for {
-		select {
-		case <-command.Done():
-			return ctx.Err() != nil || hungUp || time.Since(quit) < quitTime ||
-				passed != 0 && command.Result().Code == 128+int(passed) // also if the command has handled it
-		case <-renewals.C:
-			until := r.validUntil()
-			if until.Until() < r.leaseDuration/20 { // the watchdog should have ended it by now
-				command.Kill()
-				continue
-			}
-			command.Extend(until)
-		case sig := <-signals:
-			pass(sig)
-		case sig := <-first.later:
-			pass(sig)
-		case <-stopped:
-			stopped = nil
-			if errors.As(context.Cause(ctx), &first) {
-				pass(first.signal)
-			} else {
-				command.Stop()
-			}
-		case <-over:
-			over = nil
-			switch cause := context.Cause(term); {
-			case errors.Is(cause, election.ErrLost): // somebody else may lead
-				command.Kill()
-			case errors.Is(cause, election.ErrSteppedDown):
-				command.Stop()
-			}
-		}
-	}
-}
-
-// validUntil returns the end of the lease's validity. It reads the clock first, so that it is not too late if the machine is suspended
-// in between.
-func (r *runner) validUntil() boottime.Instant {
-	now := boottime.Now()
-	if until := r.elector.ValidUntil(); !until.IsZero() {
-		return now.Add(until.Sub(now.Mono()))
-	}
-	return now
-}
-
-// isFromTerminal reports whether a signal comes from a key of the terminal, such as Ctrl-C. The command then gets it too.
-func isFromTerminal(sig syscall.Signal) bool {
-	if sig != syscall.SIGINT && sig != syscall.SIGQUIT {
-		return false
-	}
-	tty, err := unix.Open("/dev/tty", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NOCTTY, 0)
-	if err != nil {
-		return false
-	}
-	defer unix.Close(tty)
-	foreground, err := unix.IoctlGetInt(tty, unix.TIOCGPGRP)
-	return err == nil && foreground == syscall.Getpgrp()
 }
 
 // isClosedPipe reports whether a descriptor is a pipe that nobody reads any more.

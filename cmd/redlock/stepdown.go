@@ -18,7 +18,7 @@ import (
 const successorWait = 2 * time.Second
 
 func newStepDownCommand(g *globals) *cobra.Command {
-	var patience time.Duration
+	var maxWait time.Duration
 	var to string
 	cmd := &cobra.Command{
 		Use:   "step-down NAME",
@@ -81,11 +81,12 @@ The Redis user must be allowed to write the lease.`,
 			case err != nil:
 				return err
 			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), patience)
+			ctx, cancel := context.WithTimeout(cmd.Context(), maxWait)
 			defer cancel()
 			next, err := awaitHandover(ctx, election.Watch(ctx, r.Manager, g.namespace, args[0]), leader, vacancy)
 			if errors.Is(err, context.DeadlineExceeded) {
-				return fmt.Errorf("%s still leads after %v: its work has not ended, or its version cannot be asked to step down", leader.Identity, patience)
+				return fmt.Errorf("%s still leads after %v: its work has not ended, or its version cannot be asked to step down",
+					leader.Identity, maxWait)
 			}
 			if err != nil {
 				return err
@@ -110,7 +111,7 @@ The Redis user must be allowed to write the lease.`,
 		},
 	}
 	cmd.Flags().StringVar(&to, "to", "", "`host` or identity of the next leader; if it does not come within 0.3 lease durations, anybody may lead")
-	cmd.Flags().DurationVar(&patience, "wait", time.Minute, "how long to wait for the leader's work to end")
+	cmd.Flags().DurationVar(&maxWait, "wait", time.Minute, "how long to wait for the leader's work to end")
 	return cmd
 }
 

@@ -58,14 +58,14 @@ func stopRun(ctx context.Context, t target) (string, error) {
 	}
 }
 
-// isRunByAnother reports whether the run in progress is not one of package cronjob. One that stands for a tick is not Unscheduled,
-// but it has taken the schedule out of the record.
+// isRunByAnother reports whether a scheduler other than package cronjob has begun the run in progress. Between two ticks, such a run is
+// marked Unscheduled. Another scheduler's run of a due tick clears ScheduledAt instead.
 func (t target) isRunByAnother() bool {
-	return t.isRunning() && (t.last.Unscheduled || t.holder.Ranked || t.record.ScheduledAt.IsZero())
+	return t.isRunning() && (t.last.Unscheduled || isRedlockRun(t.holder) || t.record.ScheduledAt.IsZero())
 }
 
 func (t target) explainOtherRunner() string {
-	if t.holder.Ranked {
+	if isRedlockRun(t.holder) {
 		return "redlock run --once has begun it, which obeys no requests: end it with redlock step-down"
 	}
 	return "robfig/cron, gocron or an earlier release has begun it, which obeys no requests: end it in that program"

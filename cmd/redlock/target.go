@@ -61,9 +61,13 @@ func (t target) checkObeys(ctx context.Context) error {
 	if err := t.checkIsJob(ctx); err != nil || t.last.IsScheduled() {
 		return err
 	}
-	if t.last.ExitCode != nil || t.holder.Ranked {
+	if t.last.ExitCode != nil || isRedlockRun(t.holder) {
 		return fmt.Errorf("%s is a job of redlock run --once, which obeys no requests: change its crontab, or start it by hand", t.name)
 	}
 	return fmt.Errorf("%s obeys no requests, because robfig/cron, gocron or an earlier release runs it: use its own scheduler, "+
 		"or move it to package cronjob of this release", t.name)
 }
+
+// isRedlockRun reports whether redlock run holds the lease of a job. The command takes the lease through an election, and every
+// election sets Ranked. A job in Go never sets Ranked. So the leader of an election with the job's name looks like redlock run too.
+func isRedlockRun(h candidate.Holder) bool { return h.Ranked }

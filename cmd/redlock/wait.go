@@ -15,8 +15,8 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// patience returns how long Redis may be away, or refuse the lease.
-func (r *runner) patience() time.Duration {
+// maxWait returns how long Redis may be away, or refuse the lease.
+func (r *runner) maxWait() time.Duration {
 	if r.noWait {
 		return max(r.leaseDuration*2/5, 4*r.redis.Timeout)
 	}
@@ -27,11 +27,11 @@ func (r *runner) patience() time.Duration {
 func (r *runner) awaitRedis(ctx context.Context) error {
 	for first := true; ; first = false {
 		err := r.redis.Ping(ctx)
-		if err == nil || redis.IsAuthError(err) || r.started.Elapsed() > r.patience() {
+		if err == nil || redis.IsAuthError(err) || r.started.Elapsed() > r.maxWait() {
 			return err
 		}
 		if first {
-			r.noteWait(fmt.Sprintf("waiting up to %v for Redis: %v", r.patience(), err), false)
+			r.logWait(fmt.Sprintf("waiting up to %v for Redis: %v", r.maxWait(), err), false)
 		}
 		if !backoff.Sleep(ctx, 250*time.Millisecond) {
 			return err
@@ -39,8 +39,8 @@ func (r *runner) awaitRedis(ctx context.Context) error {
 	}
 }
 
-// noteWait says what redlock waits for. cron mails all output, so there it prints only what is unusual.
-func (r *runner) noteWait(text string, unusual bool) {
+// logWait says what redlock waits for. cron mails all output, so there it prints only what is unusual.
+func (r *runner) logWait(text string, unusual bool) {
 	if r.g.log.Enabled() {
 		r.g.log.Info("Waiting", "lease", r.lease, "reason", text)
 	} else if unusual || isInteractive() {
@@ -55,7 +55,8 @@ func (r *runner) onLeader(l election.Leader) {
 		r.giveUp(fmt.Errorf("%s leads %s, and --no-wait was given", l.Identity, r.lease), exitNotAcquired)
 	default:
 		ofEarlierTick := r.started.Time().Sub(l.Since) > cmp.Or(r.within, defaultWithin)+time.Second // Since has whole seconds
-		r.noteWait(fmt.Sprintf("waiting for %s, which has run %s since %s; see --wait", l.Identity, r.lease, l.Since.Format(time.DateTime)), ofEarlierTick)
+		r.logWait(fmt.Sprintf("waiting for %s, which has run %s since %s; see --wait",
+			l.Identity, r.lease, l.Since.Format(time.DateTime)), ofEarlierTick)
 	}
 }
 
@@ -70,10 +71,11 @@ func (r *runner) limitWait(ctx context.Context) {
 			r.giveUp(fmt.Errorf("%s still leads %s, and --wait is %v", leader, r.lease, r.wait), exitNotAcquired)
 		case !late && (led || r.elector.Delayed()):
 			answered = time.Now()
-		case (late || time.Since(answered) > r.patience()) && err == nil && r.healthURL != "":
-			r.giveUp(fmt.Errorf("%s: --health-url has not passed within %v", r.lease, r.patience()), exitNotAcquired)
-		case late || time.Since(answered) > r.patience():
-			r.giveUp(fmt.Errorf("%s: Redis has not granted the lease within %v: %w", r.lease, r.patience(), cmp.Or(err, redlock.ErrNotAcquired)), exitUnreachable)
+		case (late || time.Since(answered) > r.maxWait()) && err == nil && r.healthURL != "":
+			r.giveUp(fmt.Errorf("%s: --health-url has not passed within %v", r.lease, r.maxWait()), exitNotAcquired)
+		case late || time.Since(answered) > r.maxWait():
+			r.giveUp(fmt.Errorf("%s: Redis has not granted the lease within %v: %w",
+				r.lease, r.maxWait(), cmp.Or(err, redlock.ErrNotAcquired)), exitUnreachable)
 		}
 	}
 }

@@ -63,14 +63,14 @@ func (w *watcher) read(ctx context.Context) (_ sight, isSettled bool, _ error) {
 	switch wasJob := w.shown != nil && w.shown.isJob; {
 	case err != nil:
 		return sight{}, false, err
-	case last == nil && wasJob && !h.Ranked:
+	case last == nil && wasJob && !isRedlockRun(h):
 		return sight{isJob: true}, true, nil
 	case !job.Is(last, h):
 		return sight{holder: h}, true, nil
 	case last.IsRunning:
 		return sight{holder: h, last: last, isJob: true}, h.Epoch == last.Fence, nil // otherwise it has begun between the two reads
 	default:
-		return sight{last: last, isJob: true}, !h.Ranked || h.Epoch != last.Fence, nil
+		return sight{last: last, isJob: true}, !isRedlockRun(h) || h.Epoch != last.Fence, nil
 	}
 }
 
