@@ -25,10 +25,8 @@
 //
 // [Parse] reads the schedule of a Kubernetes CronJob, and [Every] is an interval. You can also write your own [Schedule].
 //
-// In an operator, add the Scheduler to controller-runtime's manager instead of calling Run. It then runs on every replica, whether or
-// not that replica leads. [Scheduler.Check] lets Kubernetes restart a process whose run hangs:
-//
-//	err := errors.Join(mgr.Add(jobs), mgr.AddHealthzCheck("jobs", jobs.Check))
+// In an operator, call AddJobs of package redlockctrl instead: see docs/operators.md#jobs. With any other controller-runtime manager,
+// add the Scheduler as a Runnable, and [Scheduler.Check] as a liveness check. It runs on every replica, whether or not that leads.
 //
 // # Late, failed and interrupted runs
 //

@@ -97,7 +97,7 @@
 // # Further reading
 //
 // The [tutorial] deploys an operator, and then stops Redis, the API server and the leader. The [page for operators] takes it to
-// production. For a program without controller-runtime, use package [election], or package [resourcelock] with client-go's elector.
+// production. For a program without controller-runtime, use package [election], or package redlockelect with client-go's elector.
 //
 // [tutorial]: https://github.com/ndyakov/go-redlock/blob/main/docs/tutorial.md
 // [page for operators]: https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md
