@@ -145,7 +145,7 @@ func (t *tracker) knowsServer(ctx context.Context) bool {
 		ctx, cancel := context.WithTimeout(ctx, t.options.ReadTimeout)
 		defer cancel()
 		if info, _ := t.askInfo(ctx, t.client); info.Server().HasID() {
-			t.conns.recordLogin(info.Server())
+			t.conns.recordLogin(info.Server()) // This answer stands in for a login that has not told the ID.
 		}
 	}
 	return t.conns.hasID() && t.mayAskInfo()

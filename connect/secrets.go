@@ -34,7 +34,8 @@ func openSecret(setting, path, text string) (_ *secret, err error) {
 		return s, nil
 	}
 	info, err := os.Stat(path)
-	if err == nil || filepath.IsAbs(path) { // Errors quote no other path, because the user may have given the secret itself.
+	// Errors quote the path only if it exists or is absolute, because anything else may be the secret itself.
+	if err == nil || filepath.IsAbs(path) {
 		s.setting = fmt.Sprintf("%s is %q", setting, path)
 	}
 	if text, err = readSecret(path); err != nil {

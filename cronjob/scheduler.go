@@ -178,7 +178,7 @@ func (s *Scheduler) begin(session *session) error {
 	return nil
 }
 
-// end waits for the workers of a session whose context has ended.
+// end cleans up a session whose context has ended: it restores suspensions that Redis has lost, and waits for the workers.
 func (s *Scheduler) end(session *session) {
 	s.mu.Lock()
 	workers := slices.Collect(maps.Values(session.byName)) // The list is complete, because no worker starts after the context has ended.

@@ -19,8 +19,8 @@ import (
 // Rival is the identity of the leader of LetAnotherLead.
 const Rival = "electiontest-rival"
 
-// patience bounds each wait.
-const patience = 2 * time.Minute
+// timeout bounds each wait.
+const timeout = 2 * time.Minute
 
 // replyTime lets a leader get the reply to its acquisition, which Redis shows earlier. After a Cut in between it would never lead.
 const replyTime = 10 * time.Millisecond
@@ -91,7 +91,7 @@ func (r *Redis) AwaitLeader(namespace, name string) election.Leader {
 
 func (r *Redis) await(namespace, name string, suits func(election.Leader) bool) (found election.Leader) {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	for l := range election.Watch(ctx, r.other, namespace, name) {
 		if ctx.Err() == nil && l.Identity != "" && suits(l) {
@@ -100,7 +100,7 @@ func (r *Redis) await(namespace, name string, suits func(election.Leader) bool) 
 		}
 	}
 	if found.Identity == "" {
-		r.t.Fatalf("electiontest: no such leader of %s/%s within %v: check the name, and that work ends with its context", namespace, name, patience)
+		r.t.Fatalf("electiontest: no such leader of %s/%s within %v: check the name, and that work ends with its context", namespace, name, timeout)
 	}
 	time.Sleep(replyTime)
 	return found

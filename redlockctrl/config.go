@@ -199,7 +199,7 @@ type Config struct {
 	FlagName string
 
 	hasDefaults, hasPriorityFlag bool
-	isOrLeaseByDefault           bool // The program has set OrLease. Only the flag is refused without an address.
+	isOrLeaseByDefault           bool // The program has set OrLease. If only the flag has, a missing address is an error.
 
 	labelSource string // Errors name this flag or variable, which has set Label.
 	durations   durations

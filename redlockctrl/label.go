@@ -117,7 +117,8 @@ func (l *leaderLabel) run(ctx context.Context) (finish func()) {
 	return func() {
 		forget()
 		stop()
-		if l.term.Load() != nil { // A manager that has lost a plain Lease does not wait for its Runnables.
+		// Wait here for the label's removal, because a manager that has lost a plain Lease does not wait for its Runnables.
+		if l.term.Load() != nil {
 			awaitAtMost(l.returned, lostLabelGrace)
 		}
 		cancel()

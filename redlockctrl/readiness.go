@@ -25,7 +25,7 @@ type readiness struct {
 
 	hasWebhooks   atomic.Bool
 	reachedStores atomic.Bool
-	couldLead     atomic.Bool // The FenceFloor has answered as well.
+	couldLead     atomic.Bool // The stores and the FenceFloor have all answered once.
 }
 
 var errNotShown = errors.New("this replica has not yet shown that it could lead: see its log")

@@ -40,7 +40,7 @@ func (m *Manager) Start(ctx context.Context) error {
 	background, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var group sync.WaitGroup
 	defer group.Wait()
-	defer m.Redis.Close() // Without Redis, a manager that is still stopping cannot release the lease while its work runs.
+	defer m.Redis.Close() // Closing also keeps a manager that is still stopping from releasing the lease while its work runs.
 	defer cancel()
 	group.Go(func() { m.ready.run(background) })
 	group.Go(func() { m.events.run(background) })

@@ -44,40 +44,40 @@ var orLeaseMutants = []mutant{
 		""}},
 
 	// 4. The proof.
-	{"a marked Lease is taken without a proof", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/orlease/follower.go", []string{
+	{"a marked Lease is taken without a vacancy check", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/orlease/follower.go", []string{
 		"case f.HasCopyEnded && (",
 		"case ("}},
-	{"any server gives a proof", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/wire/place.go", []string{
+	{"any server gives a vacancy check", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/wire/place.go", []string{
 		"case !p.hasServer(r):",
 		"case false:"}},
-	{"a replica gives a proof", "resourcelock.TestOrLeaseTakesNoProofFromAServerWithTheSameHistory", "internal/wire/place.go", []string{
+	{"a replica gives a vacancy check", "resourcelock.TestOrLeaseTakesNoProofFromAServerWithTheSameHistory", "internal/wire/place.go", []string{
 		"if len(p.Servers) == 0 {",
 		"if p.ReplID != \"\" {"}},
-	{"other nodes of Redlock give a proof", majorityOfLeader, "internal/wire/place.go", []string{
+	{"other nodes of Redlock give a vacancy check", majorityOfLeader, "internal/wire/place.go", []string{
 		"if len(p.Servers) == 0 {",
 		"if len(p.Servers) == 0 || p.ReplID == Majority {"}},
-	{"one node of Redlock gives a proof", majorityOfLeader, "internal/kubelock/orlease.go", []string{
+	{"one node of Redlock gives a vacancy check", majorityOfLeader, "internal/kubelock/orlease.go", []string{
 		"case quorum < s.mark.Quorum:",
 		"case false:"}},
 	{"a copy is known by the name on the Lease", "resourcelock.TestOrLeaseKnowsTheCopyAfterTheHolderIsRenamed", "internal/kubelock/orlease.go", []string{
 		"&& s.mark.Names(h)",
 		"&& false"}},
-	{"another database gives a proof", "resourcelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "internal/wire/place.go", []string{
+	{"another database gives a vacancy check", "resourcelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "internal/wire/place.go", []string{
 		"r.Counter < p.Epoch",
 		"false"}},
-	{"another name gives a proof", "resourcelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "internal/kubelock/orlease.go", []string{
+	{"another name gives a vacancy check", "resourcelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "internal/kubelock/orlease.go", []string{
 		"s.mark.Election != s.candidate.Election",
 		"false"}},
 	{"a damaged counter spoils the epochs", "test/sim/orlease.TestHarmToRedisDelaysNoLeader", "redlock/hook.go", []string{
 		"counter > wire.MaxSoundCounter",
 		"false"}},
-	{"a proof skips the lock delay", "internal/wire.TestCopiesOfTermsThatAnotherStoreHasDecided", scripts + "copy.lua", []string{
-		"if left > 0 and is_proof == '1' then return report(node, left, left, timer) end\n",
+	{"a vacancy check skips the lock delay", "internal/wire.TestCopiesOfTermsThatAnotherStoreHasDecided", scripts + "copy.lua", []string{
+		"if left > 0 and is_vacancy_check == '1' then return report(node, left, left, timer) end\n",
 		""}},
 	{"a copy ends the lock delay that it has skipped", "resourcelock.TestOrLeaseLeavesTheLockDelayThatItsCopyHasSkipped", "redlock/hook.go", []string{
 		"r.KeepsTimer = !r.Copy.IsVacancyCheck",
 		"r.KeepsTimer = false && !r.Copy.IsVacancyCheck"}},
-	{"a leader of an earlier release needs no proof", "resourcelock.TestOrLeaseNeedsRedisAfterATermThatBeganWithBothStores", "internal/kubelease/format.go", []string{
+	{"a leader of an earlier release needs no vacancy check", "resourcelock.TestOrLeaseNeedsRedisAfterATermThatBeganWithBothStores", "internal/kubelease/format.go", []string{
 		"l.NeedsRedis = note.Epoch != Epoch(object)",
 		"l.NeedsRedis = false"}},
 

@@ -22,9 +22,9 @@ var ErrNotLeader = errors.New("this scheduler does not lead")
 type Elector struct {
 	*election.Elector
 
-	decided  chan struct{} // closed when the first leader is known, or too late
-	once     sync.Once
-	patience time.Duration
+	decided chan struct{} // closed when the first leader is known, or too late
+	once    sync.Once
+	timeout time.Duration
 
 	mu   sync.Mutex
 	term context.Context // nil while this scheduler does not lead
@@ -35,7 +35,7 @@ type Elector struct {
 // QuorumFencing. The other fields, their defaults and the errors are those of election.New.
 func NewElector(cfg election.Config) (*Elector, error) {
 	candidate.DefaultDurations(&cfg.LeaseDuration, &cfg.RenewDeadline, &cfg.RetryPeriod)
-	e := &Elector{decided: make(chan struct{}), patience: 2 * cfg.LeaseDuration}
+	e := &Elector{decided: make(chan struct{}), timeout: 2 * cfg.LeaseDuration}
 	cfg.Callbacks = leaderelection.LeaderCallbacks{OnStartedLeading: e.lead, OnStoppedLeading: func() {}, OnNewLeader: func(string) {
 		if !e.Elector.IsLeader() {
 			e.decide()
@@ -69,7 +69,7 @@ func (e *Elector) IsLeader(ctx context.Context) error {
 	select {
 	case <-e.decided:
 	case <-ctx.Done():
-	case <-time.After(e.patience):
+	case <-time.After(e.timeout):
 		e.decide()
 	}
 	e.mu.Lock()

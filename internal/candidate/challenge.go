@@ -9,7 +9,7 @@ import (
 
 // challenge is what a follower remembers in order to replace a worse leader. Candidate.mu guards it.
 type challenge struct {
-	// Every read from the time since on has shown that leader ranks below this candidate. Otherwise since is zero.
+	// since is when reads began to show, without a break, that leader ranks below this candidate. It is zero if the last read did not.
 	leader Holder
 	since  time.Time
 
@@ -87,7 +87,7 @@ func (c *Candidate) isChallengeDue(h Holder, isBetter bool, wait time.Duration) 
 // askToStepDown asks h to release the lease. After a failure the next read asks again.
 func (c *Candidate) askToStepDown(ctx context.Context, h Holder) {
 	successor := ""
-	if !h.Ranked { // A leader of an earlier format drops the ranks from Redis when it releases.
+	if !h.Ranked { // Name this candidate as the successor, because a leader of an earlier format drops the ranks when it releases.
 		successor = c.Identity
 	}
 	err := c.cfg.Manager.RequestHandover(ctx, c.Keys.Lease, successor)

@@ -52,7 +52,8 @@ func (c *Copy) Locate() (wire.Place, error) { return leases.Locate(c.Lock) }
 // FirstMetadata returns the metadata with which t has begun, as Redis stores it.
 func (t *Term) FirstMetadata() string { return t.metadata.encode() }
 
-// Copy stores t in Redis, with this metadata. If IsContended is true of the error, Redis has another term.
+// Copy stores t in Redis with this metadata. It first ends a term that a crashed instance of this container has left there. If
+// IsContended is true of the error, Redis has another term.
 func (t *Term) Copy(ctx context.Context, metadata string) (*Copy, error) {
 	if err := t.candidate.EndCrashedTerm(ctx, t.leaseDuration, true); err != nil { // Redis may have been away when this term began.
 		return nil, err

@@ -106,7 +106,8 @@ func (s *orLeaseStore) redisTimeout() time.Duration {
 	switch {
 	case lease.NeedsRedis && s.follower.IsExpired() || lease.Server != "" && s.follower.Unchanged > 2*s.cfg.RetryPeriod:
 		return callTimeout(s.leaseDuration())
-	case !lease.IsHeld && time.Since(s.crashEndedAt) < s.cfg.RetryPeriod: // Nobody leads, and the next leader needs no Redis.
+	case !lease.IsHeld && time.Since(s.crashEndedAt) < s.cfg.RetryPeriod:
+		// The read is cut short, because nobody leads after the crash, and the Lease can be taken without Redis.
 		return s.candidate.HeadStart()
 	default:
 		return s.cfg.RetryPeriod / 2
@@ -150,7 +151,8 @@ func (s *orLeaseStore) observeRedis(ctx context.Context) {
 	if shown != orlease.HasLeader { // A leader of another cluster must not be challenged.
 		observed.Holder = candidate.Holder{}
 	}
-	if s.follower.Unchanged < 2*s.cfg.RetryPeriod { // Only a orlease.Trial may depose a leader that does not renew the Lease.
+	// Challenge only a leader that still renews the Lease. Any other is left to an orlease.Trial.
+	if s.follower.Unchanged < 2*s.cfg.RetryPeriod {
 		s.candidate.Challenge(ctx, observed, s.leaseDuration())
 	}
 }
@@ -183,7 +185,7 @@ func (s *orLeaseStore) checkMark(h candidate.Holder) error {
 
 // isLeader reports whether h is the term that the Lease has named last.
 func (s *orLeaseStore) isLeader(h candidate.Holder) bool {
-	if s.follower.Lease.NeedsRedis { // A follower of an earlier format may have written its own name on the Lease.
+	if s.follower.Lease.NeedsRedis { // Compare epochs, because a follower of an earlier format may have written its own name on the Lease.
 		return h.Epoch == s.follower.Lease.Epoch
 	}
 	if s.follower.Lease.Server != "" && s.mark.Names(h) {
@@ -204,7 +206,7 @@ func (s *orLeaseStore) checkVacancy(ctx context.Context) {
 	}
 }
 
-// tryWrite makes a write of a orlease.Trial.
+// tryWrite makes a write of an orlease.Trial.
 func (s *orLeaseStore) tryWrite(ctx context.Context) {
 	isLeaving := s.observed.Requested || s.observed.TTL < s.observed.LeaseDuration()/2
 	if isLeaving { // A slow write would only delay the next term.
@@ -257,7 +259,8 @@ func (s *orLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) (
 		return nil, err
 	}
 	defer leave()
-	if wait := s.candidate.HeadStart(); wait > 0 && s.redisErr == nil { // Without Redis nobody has heard of the release.
+	// The others get a head start only if Redis works, because otherwise they have not heard of the release.
+	if wait := s.candidate.HeadStart(); wait > 0 && s.redisErr == nil {
 		backoff.Sleep(ctx, wait)
 	}
 	if s.advanceClock(); s.follower.Next() != orlease.Take {
@@ -281,7 +284,7 @@ func (s *orLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) (
 	s.redisLog, s.waitLog = outageLog{}, outageLog{}
 	t := newOrLeaseTerm(s, won, holding, claim, sent)
 	won.Lease = t
-	if s.redisErr == nil { // The work should find its term in Redis when it begins.
+	if s.redisErr == nil { // The copy is stored now, so that the work finds its term in Redis when it begins.
 		t.renewRedis(s.cfg.RetryPeriod / 2)
 	}
 	if !t.Held() {

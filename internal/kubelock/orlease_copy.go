@@ -124,7 +124,8 @@ func (t *orLeaseTerm) adoptCopy(c *candidate.Copy, metadata string) orlease.Copy
 	for metadata != t.redis.metadata {
 		metadata = t.redis.metadata
 		t.mu.Unlock()
-		_ = c.SetMetadata(t.renewers.ctx, metadata) // Whoever has changed it got ErrInconclusive, and may try again.
+		// A failure can be ignored: the caller that changed the metadata got ErrInconclusive, and may try again.
+		_ = c.SetMetadata(t.renewers.ctx, metadata)
 		t.mu.Lock()
 	}
 	t.redis.copy, t.redis.copyID, t.redis.place = c, t.redis.copyID+1, nil

@@ -23,7 +23,7 @@ func (s *orLeaseStore) logRedis(err error) {
 	switch news, lasted := s.redisLog.record(err != nil, time.Now()); {
 	case news == outageBegins:
 		s.info("Redis cannot be used; following the Kubernetes Lease alone", "reason", candidate.Explain(err))
-	case news == outageLasts && s.waitLog == outageLog{}: // The reminder of a wait has the same reason.
+	case news == outageLasts && s.waitLog == outageLog{}: // Stay silent while logWait logs reminders with the same error.
 		s.info("Redis still cannot be used", "for", lasted, "reason", candidate.Explain(err))
 	case news == outageEnds:
 		s.info("Redis can be used again", "after", lasted)

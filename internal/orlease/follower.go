@@ -43,7 +43,8 @@ const (
 type Follower struct {
 	Lease Lease
 
-	// Unchanged is the time since a read first showed this version. Answered is the part of that time in which no read has failed.
+	// Unchanged is the time since a read first showed this version. Answered sums the intervals between two successful reads in a
+	// row, and a failure does not reset it. SinceRead is the time since the last successful read.
 	Unchanged time.Duration
 	Answered  time.Duration
 	SinceRead time.Duration
@@ -51,7 +52,7 @@ type Follower struct {
 
 	Redis        Redis
 	OtherFor     time.Duration // Every read has shown HasOther for this long.
-	HasCopyEnded bool          // The leader no longer lives on Redis.
+	HasCopyEnded bool          // The leader's copy in Redis is known to have ended.
 
 	Trial Trial
 }

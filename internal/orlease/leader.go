@@ -30,7 +30,8 @@ type Leader struct {
 // NextMark returns the copy that the next write names. If that differs from Marked, the leader must stop counting on its mark before it
 // sends the write: the write may be executed although its answer is lost.
 func (l Leader) NextMark() CopyID {
-	keepsSilentCopy := l.Held == l.Marked && !l.APIHasAnswered // The copy may be all that the leader has.
+	// While neither store answers, the mark stays: the marked copy may be all that keeps the term valid.
+	keepsSilentCopy := l.Held == l.Marked && !l.APIHasAnswered
 	if l.RedisAnswers || keepsSilentCopy {
 		return l.Held
 	}

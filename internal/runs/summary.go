@@ -120,7 +120,7 @@ func (r LastRun) isOfFormerJob(t redlock.Term) bool {
 	case r.FirstFence != 0 && t.Epoch >= r.FirstFence:
 		return false
 	case knowsItsRuns && !r.Forgotten.At.IsZero():
-		return true // A late node keeps the former terms and the term of Forget itself, and their times are by other clocks.
+		return true // Times cannot tell: a late node keeps the former job's terms and that of Forget, which other clocks have dated.
 	default:
 		return t.Start.Before(r.Since) || t.Start.Before(r.Forgotten.At)
 	}

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"cmp"
+	"strconv"
 	"strings"
 )
 
@@ -47,4 +48,13 @@ func idIn(value string) string {
 		return ""
 	}
 	return id
+}
+
+// IsCluster reports whether the server is a node of a Cluster.
+func (i Info) IsCluster() bool { return i["cluster_enabled"] == "1" }
+
+// Replicas returns the number of connected replicas, or 0 if the server does not tell.
+func (i Info) Replicas() int {
+	n, _ := strconv.Atoi(i["connected_slaves"])
+	return n
 }

@@ -35,7 +35,7 @@ func (s *server) judge(in *Inspection, v *Verdict) {
 	if s.scripts != nil {
 		fault("scripts, which renew and release leases, do not run there: %w", transport.WithAdvice(s.scripts))
 	}
-	if s.plain && s.info["cluster_enabled"] == "1" {
+	if s.plain && s.info.IsCluster() {
 		fault("it is a node of a Redis Cluster, and its client does not follow the slots: %s", transport.UseClusterClient)
 	}
 	if s.info.IsReplica() {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -167,7 +166,7 @@ func (s *server) inspect(ctx context.Context, in *Inspection, c transport.Proces
 		set := redis.NewCmd(ctx, "SET", "redlock:verify:"+wire.NewToken(), "", "XX", "KEEPTTL") // there is no such key to change
 		s.tooOld = !put(set) && redis.HasErrorPrefix(set.Err(), "syntax error")
 	}
-	if replicas := s.replicas(); in.ReplicaAcks > 0 || replicas > 0 && s.hasFixedServers() {
+	if replicas := s.info.Replicas(); in.ReplicaAcks > 0 || replicas > 0 && s.hasFixedServers() {
 		wait := redis.NewCmd(ctx, "WAIT", min(replicas, 1), 1) // Kvrocks refuses 0, and Redis would wait for a missing replica
 		if !put(wait) && s.err == nil {
 			s.wait = wait.Err()
@@ -185,21 +184,15 @@ func (s *server) inspect(ctx context.Context, in *Inspection, c transport.Proces
 		trip := localTime().Sub(asked)
 		s.clock = &clock{ahead: t.Val().Sub(asked.Add(trip / 2)), margin: trip / 2}
 	}
-	if s.info["cluster_enabled"] == "1" {
+	if s.info.IsCluster() {
 		if nodes := redis.NewStringCmd(ctx, "CLUSTER", "NODES"); put(nodes) {
 			s.cluster = parseClusterNodes(nodes.Val())
 		}
 	}
 }
 
-// replicas returns how many the server reports.
-func (s *server) replicas() int {
-	n, _ := strconv.Atoi(s.info["connected_slaves"])
-	return n
-}
-
 // hasFixedServers reports whether the server is a primary of Sentinel or of a Cluster.
-func (s *server) hasFixedServers() bool { return s.sentinel != nil || s.info["cluster_enabled"] == "1" }
+func (s *server) hasFixedServers() bool { return s.sentinel != nil || s.info.IsCluster() }
 
 // ask sends one command, and reports whether it succeeded. After a refusal other commands are sent; after any other error none.
 func (s *server) ask(ctx context.Context, in *Inspection, c transport.Processor, cmd redis.Cmder) bool {

@@ -104,7 +104,7 @@ func (s *server) judgeReplication(in *Inspection, v *Verdict) {
 	if s.info["role"] == "active-replica" {
 		s.addTo(&v.Faults, "its role is active-replica: each server of an active-active set-up grants the same lease; use a single primary")
 	}
-	replicas := s.replicas()
+	replicas := s.info.Replicas()
 	if s.info["connected_slaves"] == "" || s.info["role"] != "master" {
 		return
 	}

@@ -88,7 +88,7 @@ func remedy(err error, keys []string) string {
 
 // trySubscription does on the channel what a follower does.
 func (n *nodeCheck) trySubscription(ctx context.Context, channel string) {
-	ctx, cancel := context.WithTimeout(ctx, n.patience())
+	ctx, cancel := context.WithTimeout(ctx, n.trialTimeout())
 	defer cancel()
 	sub := n.Client.Subscribe(ctx)
 	defer sub.Close()

@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"context"
-	"strconv"
 	"strings"
 
 	"github.com/redis/go-redis/v9"
@@ -27,12 +26,11 @@ func askFacts(ctx context.Context, client *redis.Client) facts {
 	info := wire.ParseInfo(text)
 	syncs := info["aof_enabled"] == "1" && config["appendfsync"] == "always"
 	evictsCounters := info["maxmemory"] != "0" && strings.HasPrefix(info["maxmemory_policy"], "allkeys-")
-	replicas, _ := strconv.Atoi(info["connected_slaves"])
 	return facts{
-		replicas:  replicas,
+		replicas:  info.Replicas(),
 		keepsData: syncs && !evictsCounters,
 		lacksID:   !info.Server().HasID() && (infoErr == nil || lacksRight(infoErr) || lacksCommand(infoErr)),
-		inCluster: info["cluster_enabled"] == "1",
+		inCluster: info.IsCluster(),
 		evicts:    infoErr == nil && info["maxmemory"] != "0" && strings.Contains(info["maxmemory_policy"], "-"), // Only noeviction has no dash.
 		infoErr:   infoErr,
 		configErr: configErr,

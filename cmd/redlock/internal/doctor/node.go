@@ -11,8 +11,8 @@ import (
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 )
 
-// leastPatience keeps a short --timeout from failing the trials: the latency has its own finding.
-const leastPatience = 5 * time.Second
+// minTrialTimeout keeps a short --timeout from failing the trials: the latency has its own finding.
+const minTrialTimeout = 5 * time.Second
 
 // nodeCheck examines one node. It reports only what Redis refuses: the verdict of the Manager names a node that is silent.
 type nodeCheck struct {
@@ -47,7 +47,7 @@ func (n *nodeCheck) run(ctx context.Context, o Options, trial trialKeys) {
 	}
 }
 
-func (n *nodeCheck) patience() time.Duration { return max(n.timeout, leastPatience) }
+func (n *nodeCheck) trialTimeout() time.Duration { return max(n.timeout, minTrialTimeout) }
 
 func (n *nodeCheck) find(text string) {
 	n.report.Findings = append(n.report.Findings, n.Name+": "+text)

@@ -45,7 +45,7 @@ func (n *nodeCheck) tryTerm(ctx context.Context, keys trialKeys) {
 	defer n.removeKeys(ctx, keys)
 
 	// With Volatile, AddressTTL or ReplicaAcks, the first term on new keys may have to wait.
-	m, err := redlock.NewSingle(n.Client, redlock.Config{Expiry: trialTTL, OperationTimeout: n.patience()})
+	m, err := redlock.NewSingle(n.Client, redlock.Config{Expiry: trialTTL, OperationTimeout: n.trialTimeout()})
 	if err == nil {
 		defer m.Close() // before the keys are removed: it waits for commands that are under way
 		err = n.lead(ctx, m, keys)
@@ -81,7 +81,7 @@ func (n *nodeCheck) lead(ctx context.Context, m *redlock.Manager, keys trialKeys
 
 // removeKeys also runs after an interruption, because the counter and the record never expire.
 func (n *nodeCheck) removeKeys(ctx context.Context, keys trialKeys) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), n.patience())
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), n.trialTimeout())
 	defer cancel()
 	if err := n.Client.Del(ctx, keys.all()...).Err(); err != nil {
 		n.find(fmt.Sprintf("the keys of the trial term may be left (%v): delete those that begin with %s", err, keys.lease))
