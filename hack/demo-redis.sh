@@ -42,5 +42,5 @@ if [ "${#addrs[@]}" -lt 3 ]; then
 	exit 1
 fi
 
-go run ./examples/controller --redis "${addrs[0]}"
-go run ./examples/controller --redis "$(IFS=,; echo "${addrs[*]}")"
+go run ./examples/controller demo --redis "${addrs[0]}"
+go run ./examples/controller demo --redis "$(IFS=,; echo "${addrs[*]}")"

@@ -2,7 +2,9 @@
 #
 #   docker build -f examples/controller/Dockerfile -t example-controller .
 #
-# Or with a binary that is there already, and no image to pull:
+# In your own module, change the package below to ".".
+#
+# With a binary that is there already, and no image to pull:
 #
 #   CGO_ENABLED=0 go build -trimpath -o bin/controller ./examples/controller
 #   docker build -f examples/controller/Dockerfile --target prebuilt -t example-controller bin

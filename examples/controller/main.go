@@ -1,88 +1,67 @@
-// Command controller is a controller-runtime manager whose leader election uses a Redis lease. Without flags it runs a demo: it
-// starts replicas as separate processes with an embedded Redis, stops one leader, kills another, empties that Redis, and shows
-// who leads.
+// Command controller is an operator to start from. It elects its leader with a Kubernetes Lease and Redis, and fences its writes with
+// the epoch of the leader's term. Copy this folder, and delete demo.go.
 package main
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"flag"
-	"fmt"
+	"log/slog"
 	"os"
-	"os/signal"
 	"time"
 
+	"github.com/go-logr/logr"
+	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/config"
 	"sigs.k8s.io/controller-runtime/pkg/healthz"
-	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
+
+	"github.com/ndyakov/go-redlock/redlockctrl"
 )
 
 func main() {
-	o, err := parse(os.Args[1:], os.Stdout)
-	if errors.Is(err, flag.ErrHelp) {
-		return
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "controller:", err, "(see --help)")
-		os.Exit(2)
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), stopSignals()...)
-	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	setLoggers(o)
-	if o.replica {
-		err = runReplica(ctx, o)
-	} else {
-		err = runDemo(ctx, o)
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "controller:", err)
+	slog.SetDefault(slog.New(slog.NewJSONHandler(os.Stderr, nil)))
+	ctrl.SetLogger(logr.FromSlogHandler(slog.Default().Handler()))
+	klog.SetLogger(ctrl.Log)
+	// A manager leads for one term, so the process ends with it. Kubernetes then starts a new follower.
+	if err := run(); err != nil {
+		slog.Error("Exiting", "err", err)
 		os.Exit(1)
 	}
 }
 
-// runReplica is the main function of an operator. o.leader is a redlockctrl.Config, whose flags are parsed.
-func runReplica(ctx context.Context, o options) error {
-	opts := ctrl.Options{
-		Metrics:                       metricsserver.Options{BindAddress: o.metrics},
-		HealthProbeBindAddress:        o.probes,
-		LeaderElectionNamespace:       o.namespace,
-		LeaderElectionID:              o.name,
+func run() error {
+	leader := redlockctrl.Config{OrLease: true}
+	options := ctrl.Options{
+		LeaderElection:   true,
+		LeaderElectionID: "example-controller",
+		// With these two options, a follower takes over right after a shutdown, and its caches are already full.
 		LeaderElectionReleaseOnCancel: true,
-		LeaseDuration:                 &o.leaseDuration,
-		RenewDeadline:                 &o.renewDeadline,
-		RetryPeriod:                   &o.retryPeriod,
-		// At this timeout controller-runtime would release the lease under running work: see boundShutdown.
-		GracefulShutdownTimeout: ptr.To(time.Duration(-1)),
+		Controller:                    config.Controller{EnableWarmup: ptr.To(true)},
 	}
-	cluster, err := o.cluster()
-	if err != nil {
-		return err
-	}
-	if cluster != nil {
-		opts.Cache = o.cacheOptions()
-	}
-	var written floors
-	o.leader.FenceFloor = written.highest
+	leader.BindFlags(flag.CommandLine) // This adds --leader-elect-redis and the flags that begin with it.
+	flag.StringVar(&leader.Identity, "identity", "", "`name` of this replica (default: the host name and a UUID)")
+	flag.StringVar(&options.LeaderElectionNamespace, "namespace", "default", "`namespace` of the Lease and the ConfigMaps")
+	flag.StringVar(&options.HealthProbeBindAddress, "health-probe-bind-address", "0", "`address` of /healthz and /readyz, or 0 for none")
+	flag.StringVar(&options.Metrics.BindAddress, "metrics-bind-address", "0", "`address` of /metrics, or 0 for none")
+	period := flag.Duration("heartbeat", time.Minute, "time between two heartbeats in the leader's log, or 0 for none")
+	flag.Parse()
+	options.Cache = managedConfigMaps(options.LeaderElectionNamespace)
 
-	mgr, err := o.leader.NewManager(cmp.Or(cluster, noCluster), opts) // instead of ctrl.NewManager
+	mgr, err := leader.NewManager(ctrl.GetConfigOrDie(), options) // This replaces ctrl.NewManager.
 	if err != nil {
 		return err
 	}
-	if cluster != nil {
-		if err := addReconciler(mgr); err != nil {
-			return err
-		}
-		written = append(written, stampFloor(mgr, o.watch))
-	}
-	if err := addJob(mgr, o, &written); err != nil {
+	err = errors.Join(
+		addReconciler(mgr),
+		mgr.Add(heartbeat{period: *period}),
+		mgr.AddHealthzCheck("ping", healthz.Ping),
+		mgr.AddReadyzCheck("ping", healthz.Ping),
+	)
+	if err != nil {
 		return err
 	}
-	if err := mgr.AddHealthzCheck("ping", healthz.Ping); err != nil {
-		return err
-	}
-	ctx = endWithParent(ctx)
-	boundShutdown(ctx, mgr.Lock, o.shutdown)
+	ctx := ctrl.SetupSignalHandler()
+	slog.Info("Starting the manager")
 	return mgr.Start(ctx)
 }

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,7 +23,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	"github.com/ndyakov/go-redlock/fenced"
-	testprocess "github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
@@ -37,21 +37,15 @@ type deployment struct {
 	user, password string // in Redis
 	binary         string
 	args           []string
-	made           int // replicas so far
-
-	mu    sync.Mutex
-	terms []replicaEvent // "leading" of all replicas, in order
+	replicas       []*replica
 }
 
-// replicaEvent is a line of a replica's standard output.
-type replicaEvent struct {
-	Replica, Event string
-	Epoch          uint64
-	by             *replica
+// replicaTerm is a term that a replica has logged.
+type replicaTerm struct {
+	Time  time.Time
+	Epoch uint64
+	by    *replica
 }
-
-// quick shortens the durations, so that tests take seconds. If a flag is repeated, the last one counts.
-var quick = []string{"--lease-duration=3s", "--renew-deadline=2s", "--retry-period=500ms"}
 
 func deploy(t *testing.T, all manifests, binary string) *deployment {
 	t.Helper()
@@ -60,22 +54,40 @@ func deploy(t *testing.T, all manifests, binary string) *deployment {
 	installFence(t, api, namespace)
 	d.startRedis(all)
 	controller := only[appsv1.Deployment](t, all, "Deployment").Spec.Template.Spec.Containers[0]
+	d.user = flagOf(t, controller, "leader-elect-redis-user")
 	for _, arg := range controller.Args {
-		switch {
-		case strings.HasPrefix(arg, "--redis="):
+		switch name, value, _ := strings.Cut(arg, "="); name {
+		case "--leader-elect-redis":
 			var addrs []string
 			for _, s := range d.redis {
 				addrs = append(addrs, s.Addr())
 			}
-			arg = "--redis=" + strings.Join(addrs, ",")
-		case arg == "--in-cluster":
-			arg = "--kubeconfig=" + d.account(all)
+			arg = name + "=" + strings.Join(addrs, ",")
+		case "--leader-elect-redis-password-file":
+			arg = name + "=" + d.mountPassword(all, value)
 		}
 		d.args = append(d.args, arg)
 	}
-	d.args = append(d.args, quick...)
-	d.user, d.password = d.variable(all, controller, "REDIS_USERNAME"), d.variable(all, controller, "REDIS_PASSWORD")
+	// The short lease lets the tests take seconds.
+	d.args = append(d.args, "--kubeconfig="+d.account(all), "--leader-elect-redis-lease-duration=3s")
 	return d
+}
+
+// mountPassword returns a file with the password that a kubelet would mount at path.
+func (d *deployment) mountPassword(all manifests, path string) string {
+	d.t.Helper()
+	pod := only[appsv1.Deployment](d.t, all, "Deployment").Spec.Template.Spec
+	secret := only[corev1.Secret](d.t, all, "Secret")
+	volume, mount := pod.Volumes[0], pod.Containers[0].VolumeMounts[0]
+	if volume.Secret.SecretName != secret.Name || mount.Name != volume.Name || mount.MountPath != filepath.Dir(path) {
+		d.t.Fatalf("%s is not a file of the Secret %s", path, secret.Name)
+	}
+	d.password = string(secret.Data[filepath.Base(path)])
+	file := filepath.Join(d.t.TempDir(), "password")
+	if err := os.WriteFile(file, []byte(d.password), 0o600); err != nil {
+		d.t.Fatal(err)
+	}
+	return file
 }
 
 // startRedis starts the servers. The default user is on, for the tests.
@@ -169,27 +181,15 @@ type replica struct {
 
 func (d *deployment) start() *replica {
 	d.t.Helper()
-	d.made++
-	r := &replica{d: d, name: "replica-" + strconv.Itoa(d.made)}
+	r := &replica{d: d, name: "replica-" + strconv.Itoa(len(d.replicas)+1)}
 	expand := strings.NewReplacer("$(POD_NAME)", r.name, "$(POD_NAMESPACE)", d.namespace, "=:8081", "=127.0.0.1:0", "=:8080", "=127.0.0.1:0")
 	cmd := exec.Command(d.binary)
 	for _, arg := range d.args {
 		cmd.Args = append(cmd.Args, expand.Replace(arg))
 	}
-	cmd.Env = append(os.Environ(), "REDIS_USERNAME="+d.user, "REDIS_PASSWORD="+d.password,
-		"EXAMPLE_CONTROLLER_DEMO=1") // has it end when this process does
-	cmd.Stdout = testprocess.Lines(r.note)
 	r.child = startChild(d.t, r.name, cmd)
+	d.replicas = append(d.replicas, r)
 	return r
-}
-
-func (r *replica) note(line string) {
-	e := replicaEvent{by: r}
-	if json.Unmarshal([]byte(line), &e) == nil && e.Event == "leading" {
-		r.d.mu.Lock()
-		defer r.d.mu.Unlock()
-		r.d.terms = append(r.d.terms, e)
-	}
 }
 
 func (r *replica) signal(sig syscall.Signal) {
@@ -206,7 +206,7 @@ func (r *replica) exit(within time.Duration) error {
 	return r.Err()
 }
 
-var probesAddr = regexp.MustCompile(`name="health probe" addr=(\S+)`)
+var probesAddr = regexp.MustCompile(`"name":"health probe","addr":"([^"]+)"`)
 
 // ready calls a probe, at the address that the replica has logged.
 func (r *replica) ready(path string) bool {
@@ -224,19 +224,25 @@ func (r *replica) ready(path string) bool {
 	return answer.StatusCode == http.StatusOK
 }
 
-// term waits for the nth term.
-func (d *deployment) term(n int) (e replicaEvent) {
-	d.t.Helper()
-	eventually(d.t, "term "+strconv.Itoa(n)+" begins", func() bool {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		if len(d.terms) < n {
-			return false
+// terms returns the terms of all replicas, in the order of their beginnings.
+func (d *deployment) terms() (all []replicaTerm) {
+	for _, r := range d.replicas {
+		for line := range strings.Lines(r.Log()) {
+			term := replicaTerm{by: r}
+			if strings.Contains(line, `"Started working"`) && json.Unmarshal([]byte(line), &term) == nil {
+				all = append(all, term)
+			}
 		}
-		e = d.terms[n-1]
-		return true
-	})
-	return e
+	}
+	slices.SortFunc(all, func(a, b replicaTerm) int { return a.Time.Compare(b.Time) })
+	return all
+}
+
+// term waits for the nth term.
+func (d *deployment) term(n int) replicaTerm {
+	d.t.Helper()
+	eventually(d.t, "term "+strconv.Itoa(n)+" begins", func() bool { return len(d.terms()) >= n })
+	return d.terms()[n-1]
 }
 
 // awaitStamp waits until cm has the epoch.

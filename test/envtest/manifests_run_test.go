@@ -29,10 +29,14 @@ func TestManifestsRun(t *testing.T) {
 		}
 		first := d.term(1)
 		cm := fencedObject(d.namespace, "cm", "")
+		cm.Data = map[string]string{"colour": "red", "size": "large"}
 		if err := d.api.Create(t.Context(), cm); err != nil {
 			t.Fatal(err)
 		}
 		d.awaitStamp(cm, first.Epoch)
+		if keys := cm.Annotations["redlock.example/keys"]; keys != "2" {
+			t.Errorf("the reconciler has counted %q keys, want 2", keys)
+		}
 		for _, path := range []string{"/healthz", "/readyz"} {
 			eventually(t, path+" is fine", func() bool { return first.by.ready(path) })
 		}
@@ -48,6 +52,7 @@ func TestManifestsRun(t *testing.T) {
 		second.by.signal(syscall.SIGSTOP)
 		third := d.term(3)
 		d.awaitStamp(cm, third.Epoch)
+		reconciled := cm.ResourceVersion
 		time.Sleep(3 * time.Second) // the pause has lasted for two LeaseDurations
 		second.by.signal(syscall.SIGCONT)
 		if second.by.exit(20*time.Second) == nil {
@@ -59,6 +64,9 @@ func TestManifestsRun(t *testing.T) {
 
 		// This would be the next step of a leader that was paused after its last check: it has read the object again.
 		d.awaitStamp(cm, third.Epoch)
+		if cm.ResourceVersion != reconciled {
+			t.Error("the object has changed again after the third leader had reconciled it")
+		}
 		checkRefused(t, writes["update"](t.Context(), d.api, cm, strconv.FormatUint(second.Epoch, 10)), "is stale")
 		d.checkRights()
 	})

@@ -138,15 +138,6 @@ func flagOf(t *testing.T, c corev1.Container, name string) string {
 	return ""
 }
 
-func durationOf(t *testing.T, c corev1.Container, name string) time.Duration {
-	t.Helper()
-	d, err := time.ParseDuration(flagOf(t, c, name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return d
-}
-
 func TestManifestsFitTheController(t *testing.T) {
 	t.Parallel()
 	inOverlays(t, func(t *testing.T, all manifests, servers int) {
@@ -154,8 +145,9 @@ func TestManifestsFitTheController(t *testing.T) {
 		c := pod.Containers[0]
 
 		grace := time.Duration(*pod.TerminationGracePeriodSeconds) * time.Second
-		if shutdown := durationOf(t, c, "shutdown-timeout"); grace < shutdown+5*time.Second {
-			t.Errorf("the kubelet kills after %v, and the work may take %v: the release has not 5s", grace, shutdown)
+		const gracefulShutdownTimeout = 30 * time.Second // This is the default of controller-runtime.
+		if grace >= gracefulShutdownTimeout {
+			t.Errorf("the kubelet kills after %v, so the manager may release the lease while work still runs", grace)
 		}
 		if c.Lifecycle != nil {
 			t.Error("the Deployment has a hook, which takes from its grace period")
@@ -170,13 +162,13 @@ func TestManifestsFitTheController(t *testing.T) {
 			t.Error("the probes ask for something else than /healthz and /readyz")
 		}
 
-		addrs := strings.Split(flagOf(t, c, "redis"), ",")
+		addrs := strings.Split(flagOf(t, c, "leader-elect-redis"), ",")
 		reached := make(map[string]bool)
 		for _, addr := range addrs {
 			reached[serverAt(t, all, addr)] = true
 		}
 		if len(addrs) != servers || len(reached) != servers {
-			t.Errorf("--redis has %q, which leads to %v: want %d servers", addrs, reached, servers)
+			t.Errorf("--leader-elect-redis has %q, which leads to %v: want %d servers", addrs, reached, servers)
 		}
 	})
 }
@@ -246,7 +238,7 @@ func TestManifestsReferToEachOther(t *testing.T) {
 			t.Errorf("the RoleBinding is for %s in %s", s.Name, s.Namespace)
 		}
 		needed, granted := []string{"configmaps", "events"}, []string(nil)
-		if slices.Contains(pods["example-controller"].Spec.Containers[0].Args, "--redis-or-lease") {
+		if !slices.Contains(pods["example-controller"].Spec.Containers[0].Args, "--leader-elect-redis-or-lease=false") {
 			needed = append(needed, "leases")
 		}
 		for _, rule := range only[rbacv1.Role](t, all, "Role").Rules {

@@ -3,7 +3,6 @@
 package kind
 
 import (
-	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
@@ -63,14 +62,7 @@ func TestTimeline(t *testing.T) {
 			want:   "b leads under epoch 2, a did before under epoch 2",
 		},
 	} {
-		var l timeline
-		for _, e := range c.events {
-			line, err := json.Marshal(e)
-			if err != nil {
-				t.Fatal(err)
-			}
-			l.read(strings.NewReader(string(line)))
-		}
+		l := timeline{events: c.events}
 		for replica, second := range c.ended {
 			l.end(replica, 1, start.Add(time.Duration(second)*time.Second))
 		}

@@ -138,7 +138,7 @@ func (p *pods) read(ctx context.Context, l life) {
 		return
 	}
 	defer out.Close()
-	epoch := p.lines.read(out)
+	epoch := p.lines.read(l.pod, out)
 	ended := time.Now()
 	if ctx.Err() != nil {
 		return

@@ -97,15 +97,13 @@ func (p *processes) add(ctx context.Context) (name string, err error) {
 		r.proxies = append(r.proxies, proxy)
 		addrs = append(addrs, proxy.Addr())
 	}
-	cmd := exec.Command(shared.controller, "--replica", "--redis", strings.Join(addrs, ","), "--identity", name, "--name", p.t.Name(),
-		"--lease-duration", leaseDuration.String(), "--renew-deadline", renewDeadline.String(), "--retry-period", retryPeriod.String(),
-		"--kubeconfig", shared.api.Path, "--watch-namespace", "default")
-	cmd.Env = append(os.Environ(), "EXAMPLE_CONTROLLER_DEMO=1") // it ends when its standard input does
-	if _, err := cmd.StdinPipe(); err != nil {
-		return name, err
+	cmd := exec.Command(shared.controller, "--kubeconfig", shared.api.Path, "--identity", name, "--heartbeat=300ms",
+		"--leader-elect-redis", strings.Join(addrs, ","), "--leader-elect-redis-or-lease=false")
+	if len(addrs) == 1 { // The overlay single counts its epochs too.
+		cmd.Args = append(cmd.Args, "--leader-elect-redis-volatile=false")
 	}
 	var epoch uint64
-	cmd.Stdout = testprocess.Lines(func(line string) { epoch = max(epoch, p.lines.add(line)) })
+	cmd.Stderr = testprocess.Lines(func(line string) { epoch = max(epoch, p.lines.add(name, line)) })
 	if r.Process, err = testprocess.Start(cmd); err != nil {
 		return name, err
 	}

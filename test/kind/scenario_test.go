@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/e2e-framework/pkg/features"
 )
 
-// The durations of the manifests.
+// The operator has the default durations.
 const (
 	leaseDuration = 15 * time.Second
 	renewDeadline = 10 * time.Second

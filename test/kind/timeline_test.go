@@ -17,12 +17,20 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/terms"
 )
 
-// event is a line of a replica's standard output.
+// event is something that a replica has logged, or that the test has done to it.
 type event struct {
-	At      time.Time `json:"at"`
-	Replica string    `json:"replica"`
-	Event   string    `json:"event"` // running, leading, worked, refused, stopped
-	Epoch   uint64    `json:"epoch"`
+	At      time.Time
+	Replica string
+	Event   string
+	Epoch   uint64
+}
+
+// eventOfMessage names the lines in the log of examples/controller that the timeline records.
+var eventOfMessage = map[string]string{
+	"Starting the manager": "running",
+	"Started working":      "leading",
+	"Still working":        "worked",
+	"Stopped working":      "stopped",
 }
 
 // term is one leader's work, according to its events.
@@ -43,26 +51,31 @@ type timeline struct {
 }
 
 // read records the events of a replica until its output ends, and returns the epoch of its last term, or 0.
-func (l *timeline) read(out io.Reader) (epoch uint64) {
+func (l *timeline) read(replica string, out io.Reader) (epoch uint64) {
 	for lines := bufio.NewScanner(out); lines.Scan(); {
-		epoch = max(epoch, l.add(lines.Text()))
+		epoch = max(epoch, l.add(replica, lines.Text()))
 	}
 	return epoch
 }
 
 // add records the event in a line, if it has one, and returns its epoch.
-func (l *timeline) add(line string) (epoch uint64) {
-	var e event
-	if json.Unmarshal([]byte(line), &e) != nil || e.Event == "" {
+func (l *timeline) add(replica, line string) (epoch uint64) {
+	var logged struct {
+		Time  time.Time
+		Msg   string
+		Epoch uint64
+	}
+	if json.Unmarshal([]byte(line), &logged) != nil || eventOfMessage[logged.Msg] == "" {
 		return 0
 	}
+	e := event{At: logged.Time, Replica: replica, Event: eventOfMessage[logged.Msg], Epoch: logged.Epoch}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.lines == nil {
 		l.lines = make(map[string]bool)
 	}
-	if !l.lines[line] {
-		l.lines[line] = true
+	if !l.lines[replica+line] {
+		l.lines[replica+line] = true
 		l.events = append(l.events, e)
 	}
 	return e.Epoch

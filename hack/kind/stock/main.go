@@ -1,13 +1,13 @@
 // Command stock is the control of the kills in test/kind: a manager with controller-runtime's own election and default durations.
-// It prints the events of examples/controller.
+// It logs its terms as examples/controller does.
 package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"log"
+	"log/slog"
 	"os"
 	"time"
 
@@ -22,19 +22,10 @@ import (
 
 const election = "example-controller"
 
-var (
-	identity  = flag.String("identity", "", "`name` of this replica in its events")
-	namespace = flag.String("namespace", "default", "`namespace` of the Lease")
-)
-
-type event struct {
-	At      time.Time `json:"at"`
-	Replica string    `json:"replica"`
-	Event   string    `json:"event"`
-	Epoch   uint64    `json:"epoch,omitempty"`
-}
+var namespace = flag.String("namespace", "default", "`namespace` of the Lease")
 
 func main() {
+	flag.String("identity", "", "`name` by which the test finds this process")
 	flag.Parse()
 	ctrl.SetLogger(klog.Background())
 	if err := run(); err != nil {
@@ -57,7 +48,7 @@ func run() error {
 		mgr.AddHealthzCheck("ping", healthz.Ping),
 		mgr.AddReadyzCheck("ping", healthz.Ping),
 		mgr.Add(manager.RunnableFunc(func(ctx context.Context) error { return lead(ctx, mgr.GetAPIReader()) })),
-		report(time.Now(), "running", 0),
+		report(time.Now(), "Starting the manager", 0),
 	)
 	if err != nil {
 		return err
@@ -73,13 +64,15 @@ func lead(ctx context.Context, api client.Reader) error {
 		return err
 	}
 	epoch := uint64(ptr.Deref(lease.Spec.LeaseTransitions, 0)) + 1
-	if err := report(began, "leading", epoch); err != nil {
+	if err := report(began, "Started working", epoch); err != nil {
 		return err
 	}
 	<-ctx.Done()
-	return report(time.Now(), "stopped", epoch)
+	return report(time.Now(), "Stopped working", epoch)
 }
 
-func report(at time.Time, what string, epoch uint64) error {
-	return json.NewEncoder(os.Stdout).Encode(event{at, *identity, what, epoch})
+func report(at time.Time, message string, epoch uint64) error {
+	record := slog.NewRecord(at, slog.LevelInfo, message, 0)
+	record.AddAttrs(slog.Uint64("epoch", epoch))
+	return slog.NewJSONHandler(os.Stderr, nil).Handle(context.Background(), record)
 }

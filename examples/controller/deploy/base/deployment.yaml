@@ -20,15 +20,28 @@ spec:
     spec:
       serviceAccountName: example-controller
       enableServiceLinks: false
-      # Above --shutdown-timeout: the process ends by itself, and is left time to release the lease. There is no preStop
-      # hook: nobody connects to a replica, and a hook would only keep the next leader waiting.
-      terminationGracePeriodSeconds: 30
+      # After 30s, controller-runtime would release the lease even if work still ran. The kubelet kills the process before that.
+      terminationGracePeriodSeconds: 25
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
         runAsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
+      # If one node fails with both the leader and Redis, the next leader waits for two minutes.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: redis
+      volumes:
+        - name: redis
+          secret:
+            secretName: redis
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
@@ -39,17 +52,12 @@ spec:
       containers:
         - name: controller
           image: example-controller
-          # An overlay adds --redis.
+          # An overlay adds --leader-elect-redis.
           args:
-            - --replica
-            - --in-cluster
             - --identity=$(POD_NAME)
             - --namespace=$(POD_NAMESPACE)
-            - --watch-namespace=$(POD_NAMESPACE)
-            - --lease-duration=15s
-            - --renew-deadline=10s
-            - --retry-period=2s
-            - --shutdown-timeout=20s
+            - --leader-elect-redis-user=elector
+            - --leader-elect-redis-password-file=/etc/redis/password
             - --health-probe-bind-address=:8081
             - --metrics-bind-address=:8080
           env:
@@ -61,26 +69,23 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            - name: REDIS_USERNAME
-              value: elector
-            - name: REDIS_PASSWORD
-              valueFrom:
-                secretKeyRef:
-                  name: redis
-                  key: password
+          volumeMounts:
+            - name: redis
+              mountPath: /etc/redis
+              readOnly: true
           ports:
             - name: metrics
               containerPort: 8080
             - name: probes
               containerPort: 8081
-          # Of this process alone: to restart it would not bring back a Redis that is away.
+          # This probe does not ask Redis, because a restart would not bring Redis back.
           livenessProbe:
             httpGet:
               path: /healthz
               port: probes
             periodSeconds: 10
             failureThreshold: 3
-          # Of its election as well: an update that cannot reach Redis stops at its first Pod.
+          # If Redis refuses the password, this probe stops a rollout at its first Pod.
           readinessProbe:
             httpGet:
               path: /readyz

@@ -1,4 +1,3 @@
-# No leases: the election is in Redis. The overlay or-lease adds them.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -15,6 +14,9 @@ rules:
   - apiGroups: [""] # optional: for "became leader" in kubectl get events
     resources: [events]
     verbs: [create]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [get, create, update]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

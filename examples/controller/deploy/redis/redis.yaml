@@ -58,7 +58,7 @@ spec:
             - --user
             - default
             - "off"
-            # What docs/connect.md#a-redis-user has for the one election, and the hash of the example's store.
+            # This user has the rights of docs/connect.md#a-redis-user for one election.
             - --user
             - elector
             - "on"
@@ -68,7 +68,6 @@ spec:
             - "~{$(POD_NAMESPACE)/$(ELECTION)}:term"
             - "~{$(POD_NAMESPACE)/$(ELECTION)}:timer"
             - "~{$(POD_NAMESPACE)/$(ELECTION)}:history"
-            - "~{$(POD_NAMESPACE)/$(ELECTION)}:store"
             - "&{$(POD_NAMESPACE)/$(ELECTION)}:released"
             - +get
             - +set
@@ -89,9 +88,6 @@ spec:
             - +lset
             - +ltrim
             - +lrange
-            - +hget
-            - +hset
-            - +hgetall
           env:
             - name: ELECTION
               value: example-controller

@@ -11,7 +11,7 @@ patches:
     patch: |-
       - op: add
         path: /spec/template/spec/containers/0/args/-
-        value: --redis-label=leader-of
+        value: --leader-elect-redis-label=leader-of
   - target:
       kind: Role
     patch: |-

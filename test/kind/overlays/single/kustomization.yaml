@@ -1,23 +1,14 @@
-# The example as it is deployed, with the images of the test, and Redis without a volume: a kind cluster need not have
-# any storage.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - ../../../../examples/controller/deploy/overlays/single
-images:
-  - name: example-controller
-    newTag: e2e
-  - name: redis
-    newName: example-redis
-    newTag: e2e
+components:
+  - ../../e2e
+# Epochs come from a counter here, so the test can see that a handover skips none.
 patches:
   - target:
-      kind: StatefulSet
+      kind: Deployment
     patch: |-
-      - op: remove
-        path: /spec/volumeClaimTemplates
       - op: add
-        path: /spec/template/spec/volumes
-        value:
-          - name: data
-            emptyDir: {}
+        path: /spec/template/spec/containers/0/args/-
+        value: --leader-elect-redis-volatile=false

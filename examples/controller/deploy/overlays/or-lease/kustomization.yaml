@@ -3,7 +3,13 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: redlock-example
 resources:
-  - ../single
+  - ../../base
+  - ../../redis
+images:
+  - name: example-controller
+    newTag: dev
+  - name: redis
+    newTag: "8"
 patches:
   - target:
       kind: Deployment
@@ -11,14 +17,4 @@ patches:
     patch: |-
       - op: add
         path: /spec/template/spec/containers/0/args/-
-        value: --redis-or-lease
-  - target:
-      kind: Role
-      name: example-controller
-    patch: |-
-      - op: add
-        path: /rules/-
-        value:
-          apiGroups: [coordination.k8s.io]
-          resources: [leases]
-          verbs: [get, create, update]
+        value: --leader-elect-redis=redis:6379

@@ -8,6 +8,8 @@ resources:
   - redis-1
   - redis-2
   - pdb.yaml
+components:
+  - ../../redis-alone
 images:
   - name: example-controller
     newTag: dev
@@ -20,7 +22,7 @@ patches:
     patch: |-
       - op: add
         path: /spec/template/spec/containers/0/args/-
-        value: --redis=redis-0:6379,redis-1:6379,redis-2:6379
+        value: --leader-elect-redis=redis-0:6379,redis-1:6379,redis-2:6379
   # On nodes of their own as far as there are any: what makes them independent. On three nodes or more no two share one.
   - target:
       kind: StatefulSet

@@ -1,4 +1,4 @@
-package main
+package controllerdemo
 
 import (
 	"context"
@@ -46,11 +46,4 @@ func (s *store) read(ctx context.Context) (epoch uint64, value string, err error
 	}
 	epoch, err = strconv.ParseUint(fields["epoch"], 10, 64)
 	return epoch, fields["value"], err
-}
-
-// floor returns the number that the next epoch must exceed. So the store accepts the writes of the next leader even if Redis has
-// lost the counter.
-func (s *store) floor(ctx context.Context) (uint64, error) {
-	epoch, _, err := s.read(ctx)
-	return epoch, err
 }

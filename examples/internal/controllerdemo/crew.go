@@ -1,4 +1,4 @@
-package main
+package controllerdemo
 
 import (
 	"context"
@@ -78,9 +78,9 @@ func (c *crew) command(name string) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	args := slices.Concat(c.args, []string{"--replica", "--identity", name, "--name", c.name})
+	args := slices.Concat([]string{Subcommand}, c.args, []string{"--name", c.name})
 	cmd := exec.Command(binary, args...)
-	cmd.Env = append(os.Environ(), fromDemo+"=1")
+	cmd.Env = append(os.Environ(), identityVariable+"="+name)
 	return cmd, nil
 }
 

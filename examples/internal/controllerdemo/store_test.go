@@ -1,4 +1,4 @@
-package main
+package controllerdemo
 
 import (
 	"context"
@@ -36,8 +36,8 @@ func TestStoreRefusesOldEpochs(t *testing.T) {
 				if w.ok && err != nil || !w.ok && !errors.Is(err, errStale) {
 					t.Errorf("writing under epoch %d: %v", w.epoch, err)
 				}
-				if floor, err := s.floor(t.Context()); floor != w.after || err != nil {
-					t.Errorf("after a write under %d the store has seen %d (%v), want %d", w.epoch, floor, err, w.after)
+				if seen, _, err := s.read(t.Context()); seen != w.after || err != nil {
+					t.Errorf("after a write under %d the store has seen %d (%v), want %d", w.epoch, seen, err, w.after)
 				}
 			}
 		})

@@ -2,7 +2,7 @@
 
 //go:build unix
 
-package main
+package controllerdemo
 
 import (
 	"bytes"
@@ -27,8 +27,7 @@ const asProgram = "EXAMPLE_CONTROLLER_AS_PROGRAM"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) != "" {
-		main()
-		os.Exit(0)
+		os.Exit(Main(os.Args[1:]))
 	}
 	goleak.VerifyTestMain(m, leftover.OfControllers()...)
 }
@@ -152,9 +151,7 @@ func TestHelpIsComplete(t *testing.T) {
 		t.Errorf("exit code %d", code)
 	}
 	for _, want := range []string{
-		"go run ./examples/controller", "REDIS_PASSWORD", "-redis ", "-redis-tls", "-once", "-replica\n", "-replicas", "-identity",
-		"-namespace", "-name", "-lease-duration", "(default 3s)", "-renew-deadline", "-retry-period", "-kubeconfig", "-in-cluster",
-		"-watch-namespace", "-health-probe-bind-address", "-metrics-bind-address", "-shutdown-timeout", "-verbose",
+		"go run ./examples/controller", "REDIS_PASSWORD", "-redis ", "-redis-tls", "-once", "-replicas", "-name", "-verbose",
 	} {
 		if !strings.Contains(p.output(), want) {
 			t.Errorf("%q is missing", want)
@@ -164,16 +161,10 @@ func TestHelpIsComplete(t *testing.T) {
 
 func TestBadFlagsAreRefused(t *testing.T) {
 	for want, args := range map[string][]string{
-		"unexpected argument":      {"once"},
-		"not defined":              {"--twice"},
-		"--replicas is 2":          {"--replicas", "2"},
-		"a replica needs":          {"--replica"},
-		"a cluster for its Lease":  {"--redis-or-lease"},
-		"need --replica":           {"--in-cluster"},
-		"needs --redis":            {"--redis-tls"},
-		"--retry-period 0s":        {"--retry-period", "0"},
-		"--renew-deadline 3s":      {"--renew-deadline", "3s"},
-		"--shutdown-timeout is 0s": {"--shutdown-timeout", "0"},
+		"unexpected argument": {"once"},
+		"not defined":         {"--twice"},
+		"--replicas is 2":     {"--replicas", "2"},
+		"needs --redis":       {"--redis-tls"},
 	} {
 		_, err := parse(args, nil)
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -1,4 +1,4 @@
-package main
+package controllerdemo
 
 import (
 	"context"
@@ -52,7 +52,7 @@ func (s servers) store(o options) *store {
 
 // key returns a key of this election. The braces keep all its keys in one slot of a Redis Cluster. Package resourcelock uses the
 // same keys for lease and epoch.
-func (o options) key(what string) string { return "{" + o.namespace + "/" + o.name + "}:" + what }
+func (o options) key(what string) string { return "{" + namespace + "/" + o.name + "}:" + what }
 
 // startEmbedded starts a Redis in this process, which needs no credentials.
 func startEmbedded() (*miniredis.Miniredis, error) {
