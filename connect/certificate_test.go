@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -27,7 +28,7 @@ type certificate struct {
 func newCertificate(t *testing.T, signer *certificate, changes ...func(*x509.Certificate)) *certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	check(t, err)
+	must.Succeed(t, err)
 	c := &certificate{key: key, Certificate: &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "redis"},
 		NotBefore: time.Now().Add(-2 * time.Hour), NotAfter: time.Now().Add(time.Hour),
@@ -40,9 +41,9 @@ func newCertificate(t *testing.T, signer *certificate, changes ...func(*x509.Cer
 		signer = c
 	}
 	der, err := x509.CreateCertificate(rand.Reader, c.Certificate, signer.Certificate, key.Public(), signer.key)
-	check(t, err)
+	must.Succeed(t, err)
 	c.Certificate, err = x509.ParseCertificate(der)
-	check(t, err)
+	must.Succeed(t, err)
 	return c
 }
 
@@ -58,7 +59,7 @@ func pemOf(certificates ...*certificate) (text string) {
 func (c *certificate) keyFile(t *testing.T) string {
 	t.Helper()
 	der, err := x509.MarshalECPrivateKey(c.key)
-	check(t, err)
+	must.Succeed(t, err)
 	return write(t, string(pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der})))
 }
 
@@ -71,7 +72,7 @@ func withTLS(t *testing.T) []redistest.Option {
 func showChain(t *testing.T, s *redistest.Server, chain ...*certificate) {
 	t.Helper()
 	certFile, keyFile := write(t, pemOf(chain...)), chain[0].keyFile(t)
-	check(t, s.Client().Do(t.Context(), "CONFIG", "SET", "tls-cert-file", certFile, "tls-key-file", keyFile).Err())
+	must.Succeed(t, s.Client().Do(t.Context(), "CONFIG", "SET", "tls-cert-file", certFile, "tls-key-file", keyFile).Err())
 }
 
 // serveHandshakes starts a server that only shakes hands, for what Redis cannot show. The channel gets the SNI of each handshake.
@@ -82,7 +83,7 @@ func serveHandshakes(t *testing.T, c *certificate) (addr string, names <-chan st
 		asked <- hello.ServerName
 		return &tls.Certificate{Certificate: [][]byte{c.Raw}, PrivateKey: c.key}, nil
 	}})
-	check(t, err)
+	must.Succeed(t, err)
 	var serving sync.WaitGroup
 	serving.Go(func() {
 		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {

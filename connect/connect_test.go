@@ -12,21 +12,15 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func write(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "file")
-	check(t, os.WriteFile(path, []byte(text), 0o600))
+	must.Succeed(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 
@@ -34,7 +28,7 @@ func open(t *testing.T, c Config, addresses ...string) *Connection {
 	t.Helper()
 	c.Addresses, c.Manager.OperationTimeout, c.Manager.Attempts = addresses, 5*time.Second, 1
 	conn, err := Open(c)
-	check(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn
 }
@@ -46,7 +40,7 @@ func tryLock(t *testing.T, c *Connection) error {
 func TestPasswordsWorkAsPeopleSaveThem(t *testing.T) {
 	t.Parallel()
 	s := redistest.Start(t)
-	check(t, s.Client().Do(t.Context(), "ACL", "SETUSER", "ann", "on", ">ab", ">with newline\n", "~*", "+@all").Err())
+	must.Succeed(t, s.Client().Do(t.Context(), "ACL", "SETUSER", "ann", "on", ">ab", ">with newline\n", "~*", "+@all").Err())
 	for name, c := range map[string]Config{
 		"newline":                   {Password: "ab\n"},
 		"newline at the server too": {Password: "with newline\n"},
@@ -68,24 +62,24 @@ func TestRotatedPasswordAndCertificatesCostNoLease(t *testing.T) {
 	old, next := redistest.NewCertificates(t), redistest.NewCertificates(t)
 	s := redistest.Start(t, redistest.WithTLS(old))
 	admin, ctx := s.Client(), t.Context()
-	check(t, admin.Do(ctx, "ACL", "SETUSER", "ann", "on", ">old", "~*", "+@all").Err())
+	must.Succeed(t, admin.Do(ctx, "ACL", "SETUSER", "ann", "on", ">old", "~*", "+@all").Err())
 	c := Config{User: "ann", PasswordFile: write(t, "old")}
 	c.CAFile, c.CertFile, c.KeyFile = old.ClientFiles()
 	lock := open(t, c, s.Addr()).NewLock("lease")
-	check(t, lock.TryLock(ctx))
+	must.Succeed(t, lock.TryLock(ctx))
 
 	ca, _, _ := next.ClientFiles()
 	dir := filepath.Dir(c.CAFile)
-	check(t, os.RemoveAll(dir))
-	check(t, os.CopyFS(dir, os.DirFS(filepath.Dir(ca))))
-	check(t, os.WriteFile(c.PasswordFile, []byte("new\n"), 0o600))
-	check(t, admin.ConfigSet(ctx, "tls-ca-cert-file", ca).Err()) // reloads all files
-	check(t, admin.Do(ctx, "ACL", "SETUSER", "ann", "resetpass", ">new").Err())
+	must.Succeed(t, os.RemoveAll(dir))
+	must.Succeed(t, os.CopyFS(dir, os.DirFS(filepath.Dir(ca))))
+	must.Succeed(t, os.WriteFile(c.PasswordFile, []byte("new\n"), 0o600))
+	must.Succeed(t, admin.ConfigSet(ctx, "tls-ca-cert-file", ca).Err()) // reloads all files
+	must.Succeed(t, admin.Do(ctx, "ACL", "SETUSER", "ann", "resetpass", ">new").Err())
 	if n := admin.ClientKillByFilter(ctx, "USER", "ann").Val(); n == 0 {
 		t.Fatal("no connection was closed")
 	}
-	check(t, lock.Extend(ctx, time.Minute))
-	check(t, lock.Unlock(ctx))
+	must.Succeed(t, lock.Extend(ctx, time.Minute))
+	must.Succeed(t, lock.Unlock(ctx))
 }
 
 func TestSentinelPasswordIsReadForEachConnection(t *testing.T) {
@@ -93,12 +87,12 @@ func TestSentinelPasswordIsReadForEachConnection(t *testing.T) {
 	d := redistest.StartSentinel(t)
 	c := Config{SentinelPasswordFile: write(t, "old")}
 	conn := open(t, c, "redis-sentinel://"+d.Addrs()[0]+"?master_name="+d.Name())
-	check(t, d.Sentinels()[0].Client().Do(t.Context(), "ACL", "SETUSER", "default", ">new").Err())
+	must.Succeed(t, d.Sentinels()[0].Client().Do(t.Context(), "ACL", "SETUSER", "default", ">new").Err())
 	if tryLock(t, conn) == nil {
 		t.Fatal("the old password works")
 	}
-	check(t, os.WriteFile(c.SentinelPasswordFile, []byte("new"), 0o600))
-	check(t, tryLock(t, conn))
+	must.Succeed(t, os.WriteFile(c.SentinelPasswordFile, []byte("new"), 0o600))
+	must.Succeed(t, tryLock(t, conn))
 }
 
 func TestClusterNodesAreVerifiedByTheGivenName(t *testing.T) {
@@ -124,7 +118,7 @@ func TestUnixSocketWithADatabase(t *testing.T) {
 	t.Parallel()
 	socket := filepath.Join(t.TempDir(), "s")
 	s := redistest.Start(t, redistest.WithArgs("--unixsocket", socket))
-	check(t, tryLock(t, open(t, Config{}, "unix://"+socket+"?db=1")))
+	must.Succeed(t, tryLock(t, open(t, Config{}, "unix://"+socket+"?db=1")))
 	if keys := s.Client().Info(t.Context(), "keyspace").Val(); !strings.Contains(keys, "db1:keys=1") {
 		t.Error(keys)
 	}
@@ -146,8 +140,8 @@ func TestFlagsGoBeforeVariablesBeforeFields(t *testing.T) {
 	t.Setenv("REDLOCK_REDIS", "variable")
 	t.Setenv("REDLOCK_USER", "variable\r\n")
 	t.Setenv("REDLOCK_VOLATILE", "true")
-	check(t, flags.Parse([]string{"--redis=a", "--redis=b", "--redis-volatile=false", "--redis-tls"}))
-	check(t, c.ReadEnvironment())
+	must.Succeed(t, flags.Parse([]string{"--redis=a", "--redis=b", "--redis-volatile=false", "--redis-tls"}))
+	must.Succeed(t, c.ReadEnvironment())
 	if got := fmt.Sprintln(c.Addresses, c.User, c.ServerName, c.Manager.Volatile, c.TLS); got != "[a b] variable field false true\n" {
 		t.Error(got)
 	}

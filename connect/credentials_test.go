@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -23,7 +24,7 @@ func TestLeaseIsRenewedWhileItsTokenExpires(t *testing.T) {
 	t.Run("PasswordFile", func(t *testing.T) {
 		t.Parallel()
 		c := Config{User: "ann", PasswordFile: write(t, "")}
-		holdWhileTokensExpire(t, c, func(next string) { check(t, os.Rename(write(t, next+"\n"), c.PasswordFile)) })
+		holdWhileTokensExpire(t, c, func(next string) { must.Succeed(t, os.Rename(write(t, next+"\n"), c.PasswordFile)) })
 	})
 }
 
@@ -32,22 +33,22 @@ func holdWhileTokensExpire(t *testing.T, c Config, deliver func(token string)) {
 	s := redistest.Start(t)
 	admin, ctx := s.Client(), t.Context()
 	issue := func(token string) {
-		check(t, admin.Do(ctx, "ACL", "SETUSER", "ann", "on", ">"+token, "~*", "+@all").Err())
+		must.Succeed(t, admin.Do(ctx, "ACL", "SETUSER", "ann", "on", ">"+token, "~*", "+@all").Err())
 		deliver(token)
 	}
 	issue("first")
 	lock := open(t, c, s.Addr()).NewLock("lease", redlock.WithExpiry(10*time.Second), redlock.WithAutoRenew(20*time.Millisecond))
-	check(t, lock.TryLock(ctx))
+	must.Succeed(t, lock.TryLock(ctx))
 
 	for _, token := range []string{"second", "third"} {
 		issue(token)
-		check(t, admin.Do(ctx, "ACL", "SETUSER", "ann", "resetpass", ">"+token).Err())
+		must.Succeed(t, admin.Do(ctx, "ACL", "SETUSER", "ann", "resetpass", ">"+token).Err())
 		if n := admin.ClientKillByFilter(ctx, "USER", "ann").Val(); n == 0 {
 			t.Fatal("no connection was closed")
 		}
 		awaitRenewal(t, lock)
 	}
-	check(t, lock.Unlock(ctx))
+	must.Succeed(t, lock.Unlock(ctx))
 }
 
 // awaitRenewal waits for two renewals, because Redis may have answered the first one before this call.

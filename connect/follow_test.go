@@ -8,6 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"go.uber.org/goleak"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -17,13 +18,13 @@ func connected(t *testing.T, addr string) *follower {
 	t.Helper()
 	c := &Config{Addresses: []string{addr}}
 	addresses, err := c.addresses()
-	check(t, err)
+	must.Succeed(t, err)
 	s, err := c.openSecrets()
-	check(t, err)
+	must.Succeed(t, err)
 	client, f, err := c.newClient(addresses[0], s)
-	check(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = client.Close() })
-	check(t, client.Ping(t.Context()).Err())
+	must.Succeed(t, client.Ping(t.Context()).Err())
 	return f
 }
 
@@ -31,18 +32,18 @@ func TestClosingTheManagerAndTheClientsLeavesNoGoroutine(t *testing.T) {
 	addr := redistest.Start(t).Addr()
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
 	conn, err := To(addr)
-	check(t, err)
-	check(t, conn.Manager.Close())
-	check(t, conn.Nodes[0].Client.Close())
+	must.Succeed(t, err)
+	must.Succeed(t, conn.Manager.Close())
+	must.Succeed(t, conn.Nodes[0].Client.Close())
 }
 
 func TestAddressThatLeadsToAnotherPrimaryHasMoved(t *testing.T) {
 	old := redistest.Start(t)
 	host, port, _ := net.SplitHostPort(old.Addr())
 	full := redistest.Start(t)
-	check(t, full.Client().ConfigSet(t.Context(), "maxclients", "1").Err())
+	must.Succeed(t, full.Client().ConfigSet(t.Context(), "maxclients", "1").Err())
 	nobody, err := redistest.FreeAddr(t)
-	check(t, err)
+	must.Succeed(t, err)
 	for name, c := range map[string]struct {
 		addr string
 		want bool
@@ -99,7 +100,7 @@ func TestEveryConnectionLeavesTheOldServer(t *testing.T) {
 		for _, s := range reached {
 			address.Retarget(s.Addr())
 			conn := f.client.Conn() // it keeps its connection from the pool, as a subscription does
-			check(t, conn.Ping(t.Context()).Err())
+			must.Succeed(t, conn.Ping(t.Context()).Err())
 			if s == old {
 				toOld = append(toOld, conn)
 			}
@@ -123,7 +124,7 @@ func TestRestartIsNoMove(t *testing.T) {
 	s := redistest.Start(t)
 	f := connected(t, s.Addr())
 	s.Restart()
-	check(t, f.client.Ping(t.Context()).Err())
+	must.Succeed(t, f.client.Ping(t.Context()).Err())
 	if hasMoved(t, f) {
 		t.Error("it leaves the server that it has just connected to")
 	}
@@ -131,9 +132,9 @@ func TestRestartIsNoMove(t *testing.T) {
 
 func TestRightToInfoCountsWithoutANewConnection(t *testing.T) {
 	s := redistest.Start(t)
-	check(t, s.Client().ACLSetUser(t.Context(), "default", "-info").Err())
+	must.Succeed(t, s.Client().ACLSetUser(t.Context(), "default", "-info").Err())
 	f := connected(t, s.Addr())
-	check(t, s.Client().ACLSetUser(t.Context(), "default", "+info").Err())
+	must.Succeed(t, s.Client().ACLSetUser(t.Context(), "default", "+info").Err())
 	f.refusedAt.Store(new(time.Time)) // long ago
 	if f.options.Addr = redistest.Start(t).Addr(); !hasMoved(t, f) {
 		t.Error("it has not moved")
@@ -142,7 +143,7 @@ func TestRightToInfoCountsWithoutANewConnection(t *testing.T) {
 
 func TestWithoutInfoOnlyTheIPTellsAMove(t *testing.T) {
 	s := redistest.Start(t)
-	check(t, s.Client().ACLSetUser(t.Context(), "default", "-info").Err())
+	must.Succeed(t, s.Client().ACLSetUser(t.Context(), "default", "-info").Err())
 	_, port, _ := net.SplitHostPort(s.Addr())
 	f := connected(t, net.JoinHostPort("localhost", port))
 	if hasMoved(t, f) {
@@ -154,7 +155,7 @@ func TestWithoutInfoOnlyTheIPTellsAMove(t *testing.T) {
 	}
 	defer listener.Close()
 	conn, err := f.dial(t.Context(), "tcp", listener.Addr().String())
-	check(t, err)
+	must.Succeed(t, err)
 	defer conn.Close()
 	if !hasMoved(t, f) {
 		t.Error("it has not moved, and the host has lost the IP of a connection")
@@ -164,8 +165,8 @@ func TestWithoutInfoOnlyTheIPTellsAMove(t *testing.T) {
 func TestAddressTTLIsForOneServer(t *testing.T) {
 	config := Config{Addresses: []string{"127.0.0.1:1"}, Manager: redlock.Config{AddressTTL: time.Second}}
 	c, err := Open(config)
-	check(t, err)
-	check(t, c.Close())
+	must.Succeed(t, err)
+	must.Succeed(t, c.Close())
 	config.Addresses = []string{"redis-cluster://127.0.0.1:1"}
 	const want = "connect.Config.Manager.AddressTTL is 1s, and 127.0.0.1:1 is no single server: " +
 		"leave the setting out; `redlock doctor` prints those for Sentinel or a Cluster"

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -17,7 +18,7 @@ import (
 func dialWith(t *testing.T, c Config) func(addr string) error {
 	t.Helper()
 	s, err := c.openSecrets()
-	check(t, err)
+	must.Succeed(t, err)
 	d := &dialer{address: address{tls: true}, secrets: s, serverName: c.ServerName, timeout: time.Minute}
 	return func(addr string) error {
 		conn, err := d.dial(t.Context(), "tcp", addr)
@@ -66,10 +67,10 @@ func TestOnlyANamelessCertificateFromTheFileNeedsNoName(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			showChain(t, s, c.chain...)
 			fresh, expectingNameless := dialWith(t, config), dialWith(t, config)
-			check(t, expectingNameless(trusted.Addr()))
+			must.Succeed(t, expectingNameless(trusted.Addr()))
 			for _, err := range []error{fresh(s.Addr()), expectingNameless(s.Addr())} {
 				if c.refusal == "" {
-					check(t, err)
+					must.Succeed(t, err)
 					continue
 				}
 				if !errors.As(err, new(*tls.CertificateVerificationError)) || !strings.Contains(err.Error(), c.refusal) {
@@ -101,7 +102,7 @@ func TestNamelessCertificateCostsOneMoreHandshakeAndEachHasSNI(t *testing.T) {
 	addr, names := serveHandshakes(t, nameless)
 	dial := dialWith(t, Config{CAFile: write(t, pemOf(nameless)), ServerName: serverName})
 	for range connections {
-		check(t, dial(addr))
+		must.Succeed(t, dial(addr))
 	}
 	if len(names) != connections+1 {
 		t.Errorf("%d connections took %d handshakes", connections, len(names))
@@ -121,7 +122,7 @@ func TestRefusalOfANamelessCertificateNamesTheSetting(t *testing.T) {
 	var byFlag Config
 	flags := flag.NewFlagSet("", flag.ContinueOnError)
 	byFlag.BindFlags(flags, "redis")
-	check(t, flags.Parse([]string{"--redis-ca", other}))
+	must.Succeed(t, flags.Parse([]string{"--redis-ca", other}))
 	for setting, c := range map[string]Config{
 		"--redis-ca":                            byFlag,
 		"connect.Config.CAFile":                 {CAFile: other},
@@ -142,17 +143,17 @@ func TestNamelessCertificateCanBeRotated(t *testing.T) {
 	showChain(t, s, old)
 	conn := open(t, c, s.Addr())
 	reconnect := func() error {
-		check(t, s.Client().ClientKillByFilter(t.Context(), "TYPE", "normal").Err())
+		must.Succeed(t, s.Client().ClientKillByFilter(t.Context(), "TYPE", "normal").Err())
 		return tryLock(t, conn)
 	}
-	check(t, reconnect())
+	must.Succeed(t, reconnect())
 
 	showChain(t, s, next)
 	if reconnect() == nil {
 		t.Error("the next certificate is accepted before it is in the file")
 	}
-	check(t, os.WriteFile(c.CAFile, []byte(strings.ReplaceAll(pemOf(next), "\n", "\r")), 0o600))
-	check(t, reconnect())
+	must.Succeed(t, os.WriteFile(c.CAFile, []byte(strings.ReplaceAll(pemOf(next), "\n", "\r")), 0o600))
+	must.Succeed(t, reconnect())
 
 	showChain(t, s, old)
 	if reconnect() == nil {
@@ -172,7 +173,7 @@ func TestEachNodeOfAClusterMayHaveANamelessCertificate(t *testing.T) {
 	}
 	conn := open(t, Config{CAFile: write(t, pemOf(all...))}, "rediss-cluster://"+cluster.Addrs()[0])
 	for _, key := range []string{"b", "c", "a"} { // one on each master
-		check(t, conn.NewLock(key).TryLock(t.Context()))
+		must.Succeed(t, conn.NewLock(key).TryLock(t.Context()))
 	}
 }
 
@@ -183,5 +184,5 @@ func TestSentinelAndPrimaryMayHaveNamelessCertificates(t *testing.T) {
 	showChain(t, primary, ofPrimary)
 	addr := redistest.StartSentinelWithTLS(t, "main", primary, write(t, pemOf(ofSentinel)), ofSentinel.keyFile(t))
 	c := Config{CAFile: write(t, pemOf(ofSentinel, ofPrimary))}
-	check(t, tryLock(t, open(t, c, "rediss-sentinel://"+addr+"?master_name=main")))
+	must.Succeed(t, tryLock(t, open(t, c, "rediss-sentinel://"+addr+"?master_name=main")))
 }

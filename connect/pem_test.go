@@ -5,13 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
 func contentOf(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(path)
-	check(t, err)
+	must.Succeed(t, err)
 	return string(text)
 }
 
@@ -36,7 +37,7 @@ func TestPEMFilesWorkAsPeopleSaveThem(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			both := write(t, save(contentOf(t, cert)+contentOf(t, key)))
 			c := Config{CAFile: write(t, save(contentOf(t, otherCA)+contentOf(t, ca))), CertFile: both, KeyFile: both}
-			check(t, tryLock(t, open(t, c, s.Addr())))
+			must.Succeed(t, tryLock(t, open(t, c, s.Addr())))
 		})
 	}
 }
@@ -45,7 +46,7 @@ func TestPasswordFileIsNotTidiedLikePEM(t *testing.T) {
 	t.Parallel()
 	const password = "a\rb\r\n c\ufeffd"
 	s := redistest.Start(t, redistest.WithArgs("--requirepass", password))
-	check(t, tryLock(t, open(t, Config{PasswordFile: write(t, password+"\r")}, s.Addr())))
+	must.Succeed(t, tryLock(t, open(t, Config{PasswordFile: write(t, password+"\r")}, s.Addr())))
 }
 
 func TestCAFileOfSpacesDoesNotMeanTheCertificatesOfTheSystem(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -98,7 +99,7 @@ func TestWarmControllerReconcilesInItsTermOnly(t *testing.T) {
 	if err := other.Unlock(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "it reconciles what it has found before", func() bool { _, ok := done.epochOf("early"); return ok })
+	wait.For(t, "it reconciles what it has found before", func() bool { _, ok := done.epochOf("early"); return ok })
 	if epoch, _ := done.epochOf("early"); epoch != 2 {
 		t.Errorf("it reconciled under epoch %d, want 2", epoch)
 	}
@@ -111,14 +112,5 @@ func TestWarmControllerReconcilesInItsTermOnly(t *testing.T) {
 	queue.Add(request("late"))
 	if _, ok := done.epochOf("late"); ok || !queue.ShuttingDown() {
 		t.Error("the controller continues after the loss")
-	}
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !ok(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("it did not happen that %s", what)
-		}
 	}
 }

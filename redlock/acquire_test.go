@@ -13,7 +13,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -38,7 +40,7 @@ func TestSilentNodeDoesNotDelayAcquisition(t *testing.T) {
 					l := m.NewLock(redistest.Key(t))
 					// when a lease is acquired,
 					begin := time.Now()
-					must(t, l.TryLock(t.Context()))
+					must.Succeed(t, l.TryLock(t.Context()))
 					times, locks = append(times, time.Since(begin)), append(locks, l)
 				}
 				// then it takes no longer than without that server.
@@ -69,16 +71,16 @@ func TestLateSetOnASilentNodeBelongsToTheLease(t *testing.T) {
 	s := newSite(t, 3)
 	m := s.manager(t, redlock.Config{OperationTimeout: 500 * time.Millisecond})
 	l := m.NewLock(redistest.Key(t))
-	must(t, l.TryLock(t.Context())) // the first command to a server is no SET
+	must.Succeed(t, l.TryLock(t.Context())) // the first command to a server is no SET
 	s.awaitOnAll(t, l.Key())
 	mustRelease(t, l)
 	s.wantFree(t, l.Key(), time.Second)
 	s.proxies[2].Hold(redistest.ToServer)
-	must(t, l.TryLock(t.Context()))
-	eventually(t, 10*time.Second, "the SET is on its way", func() bool { return s.proxies[2].Held(redistest.ToServer) > 0 })
+	must.Succeed(t, l.TryLock(t.Context()))
+	wait.For(t, "the SET is on its way", func() bool { return s.proxies[2].Held(redistest.ToServer) > 0 })
 	// when it arrives,
 	s.proxies[2].Release(redistest.Both)
-	eventually(t, 10*time.Second, "the SET has arrived", func() bool { return s.at(t, 2, l.Key()) != "" })
+	wait.For(t, "the SET has arrived", func() bool { return s.at(t, 2, l.Key()) != "" })
 	// then its key stays, belongs to the lease, and is deleted with it.
 	time.Sleep(time.Second)
 	if s.at(t, 2, l.Key()) != s.at(t, 0, l.Key()) {
@@ -106,7 +108,7 @@ func TestAcquisitionsWithASilentNodeLeaveNoGoroutines(t *testing.T) {
 			for range 100 {
 				key += "x"
 				begin := time.Now()
-				must(t, m.NewLock(key).TryLock(t.Context()))
+				must.Succeed(t, m.NewLock(key).TryLock(t.Context()))
 				times = append(times, time.Since(begin))
 			}
 			wantAtOnce(t, times)
@@ -120,10 +122,10 @@ func TestAcquisitionsWithASilentNodeLeaveNoGoroutines(t *testing.T) {
 			if timeout != 100*time.Millisecond {
 				allowed += 32
 			}
-			eventually(t, 20*time.Second, "the goroutines are gone", func() bool { return runtime.NumGoroutine() <= allowed })
+			wait.For(t, "the goroutines are gone", func() bool { return runtime.NumGoroutine() <= allowed })
 			t.Logf("goroutines: %d before, %d right after, %d later", before, after, runtime.NumGoroutine())
 			servers[1].Continue()
-			eventually(t, 20*time.Second, "all goroutines are gone", func() bool { return runtime.NumGoroutine() <= before+2 })
+			wait.For(t, "all goroutines are gone", func() bool { return runtime.NumGoroutine() <= before+2 })
 		})
 	}
 }
@@ -195,7 +197,7 @@ func TestAcquisitionIsUndoneWhenItsContextEnds(t *testing.T) {
 				const ot = 2 * atOnce
 				m := s.manager(t, redlock.Config{OperationTimeout: ot})
 				l := m.NewLock(redistest.Key(t))
-				must(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.TryLock(t.Context()))
 				mustRelease(t, l)
 				for _, p := range s.proxies {
 					p.Hold(dir)
@@ -284,7 +286,7 @@ func TestNextAttemptSucceedsAfterALostReply(t *testing.T) {
 			p.CutOnReply(key)
 		}
 		l := m.NewLock(key)
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		mustRelease(t, l)
 		s.wantFree(t, key, time.Second)
 	})
@@ -305,7 +307,7 @@ func TestOwnKeyDoesNotBlockTheNextAttempts(t *testing.T) {
 	})
 	l := m.NewLock(key)
 	// then a later one succeeds with both.
-	must(t, l.TryLock(t.Context()))
+	must.Succeed(t, l.TryLock(t.Context()))
 	if a, c := s.at(t, 0, key), s.at(t, 2, key); a == "" || a != c {
 		t.Error("the lease does not stand on servers 0 and 2")
 	}
@@ -314,7 +316,7 @@ func TestOwnKeyDoesNotBlockTheNextAttempts(t *testing.T) {
 func TestContendedIsNotUnreachable(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		holder := w.instance(t, redlock.Config{}).NewLock("k")
-		must(t, holder.TryLock(t.Context()))
+		must.Succeed(t, holder.TryLock(t.Context()))
 		synctest.Wait() // for the third node
 		p := w.instance(t, redlock.Config{Attempts: 1})
 		l := p.NewLock("k")
@@ -339,7 +341,7 @@ func TestContentionIsReportedWhileANodeIsLoading(t *testing.T) {
 	for _, opts := range [][]redlock.LockOption{nil, {redlock.WithMetadata("m")}, {redlock.WithQuorumFencing("f")}} {
 		inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 			holder := w.instance(t, redlock.Config{Expiry: time.Minute}).NewLock("k", opts...)
-			must(t, holder.TryLock(t.Context()))
+			must.Succeed(t, holder.TryLock(t.Context()))
 			p := w.instance(t, redlock.Config{})
 			p.warm(t)
 			w[0].SetError("LOADING Redis is loading the dataset in memory")
@@ -349,7 +351,7 @@ func TestContentionIsReportedWhileANodeIsLoading(t *testing.T) {
 			if q := quorumError(t, l.TryLock(t.Context())); !q.Contended() {
 				t.Errorf("not contended: %v", q)
 			}
-			got := wait(t, l)
+			got := startWaiter(t, l)
 			time.Sleep(time.Second)
 			sent := w.commands()
 			time.Sleep(20 * time.Second)
@@ -366,10 +368,10 @@ func TestContentionIsReportedWhileANodeIsLoading(t *testing.T) {
 func TestTryLockReturnsWhenItsContextEndsWhileItRollsBack(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		cfg := redlock.Config{OperationTimeout: 10 * time.Second, Expiry: time.Minute}
-		must(t, w.instance(t, cfg).NewLock("k").TryLock(t.Context()))
+		must.Succeed(t, w.instance(t, cfg).NewLock("k").TryLock(t.Context()))
 		p := w.instance(t, cfg)
 		warm := p.NewLock("warm")
-		must(t, warm.TryLock(t.Context()))
+		must.Succeed(t, warm.TryLock(t.Context()))
 		mustRelease(t, warm)
 
 		p.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, 10*time.Millisecond) })
@@ -390,7 +392,7 @@ func TestKeyOfAnotherTypeIsReportedAfterAnInterruptedAttempt(t *testing.T) {
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		warm := p.NewLock("warm")
-		must(t, warm.TryLock(t.Context()))
+		must.Succeed(t, warm.TryLock(t.Context()))
 		mustRelease(t, warm)
 		w[0].HSet("k", "f", "v")
 		p.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, 10*time.Millisecond) })

@@ -8,6 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -26,13 +27,13 @@ func TestAddressTTLBlocksOnlyALeaseThatIsNotReleased(t *testing.T) {
 		wantLockAfter(t, c, blocked) // an empty server may be a new one
 		mustRelease(t, c)
 		wantLockAfter(t, c, 0)
-		must(t, c.UnlockAfter(t.Context(), time.Second))
+		must.Succeed(t, c.UnlockAfter(t.Context(), time.Second))
 		wantLockAfter(t, a, time.Second)
 
 		crashA()
 		wantLockAfter(t, b, blocked)
 		time.Sleep(5 * time.Second)
-		must(t, b.Extend(t.Context(), 15*time.Second))
+		must.Succeed(t, b.Extend(t.Context(), 15*time.Second))
 		crashB()
 		wantLockAfter(t, c, blocked)
 	})
@@ -48,6 +49,6 @@ func TestAddressTTLNeedsAClientThatDialsAgain(t *testing.T) {
 		if _, err := redlock.NewSingle(client, redlock.Config{AddressTTL: time.Second}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("the error is %v, want %q", err, want)
 		}
-		must(t, client.Close())
+		must.Succeed(t, client.Close())
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -36,7 +37,7 @@ func cutBeforeAgreement(s *server.Server, l *bubble.Link) {
 func (p *instance) warm(t *testing.T) {
 	t.Helper()
 	for range 2 { // the second Lock does not know the token of the first one, and needs a second round
-		must(t, p.NewLock("warm", redlock.WithQuorumFencing("warm:counter"), redlock.WithExpiry(time.Second)).TryLock(t.Context()))
+		must.Succeed(t, p.NewLock("warm", redlock.WithQuorumFencing("warm:counter"), redlock.WithExpiry(time.Second)).TryLock(t.Context()))
 		time.Sleep(2 * time.Second)
 	}
 }
@@ -48,7 +49,7 @@ func TestQuorumTokensGrowByOne(t *testing.T) {
 			key, counter := redistest.Key(t), redistest.Key(t)
 			for i := uint64(1); i <= 5; i++ {
 				l := m.NewLock(key, redlock.WithQuorumFencing(counter), redlock.WithMetadata("who: me"))
-				must(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.TryLock(t.Context()))
 				if l.FencingToken() != i {
 					t.Fatalf("token %d, want %d", l.FencingToken(), i)
 				}
@@ -59,7 +60,7 @@ func TestQuorumTokensGrowByOne(t *testing.T) {
 				if last, err := m.LastToken(t.Context(), counter); last != i || err != nil {
 					t.Errorf("LastToken says %d, %v", last, err)
 				}
-				must(t, l.Extend(t.Context(), time.Minute))
+				must.Succeed(t, l.Extend(t.Context(), time.Minute))
 				mustRelease(t, l)
 			}
 		})
@@ -78,7 +79,7 @@ func TestSecondRoundOnlyIfANodeKnowsAHigherToken(t *testing.T) {
 			})
 		}
 		take := func(l *redlock.Lock, want uint64) {
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			if l.FencingToken() != want {
 				t.Errorf("token %d, want %d", l.FencingToken(), want)
 			}
@@ -101,13 +102,13 @@ func TestSecondRoundOnlyIfANodeKnowsAHigherToken(t *testing.T) {
 // A node that has stored the token of the first round replaces it with the one of the second round.
 func TestTokenOfTheSecondRoundReplacesTheFirst(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
-		must(t, w[0].Set("f", "5"))
+		must.Succeed(t, w[0].Set("f", "5"))
 		p := w.instance(t, redlock.Config{})
 		for i, l := range p.links {
 			l.Delay(bubble.ToClient, time.Duration(i+1)*time.Millisecond) // the 5 is in the first answer
 		}
 		l := p.NewLock("k", redlock.WithQuorumFencing("f"), redlock.WithMetadata("who: me"))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		time.Sleep(time.Second)
 		for i, s := range w {
 			value, _ := s.Get("k")
@@ -126,7 +127,7 @@ func TestQuorumTokenExceedsTheMajority(t *testing.T) {
 	for down, want := range map[int]uint64{-1: 10, 0: 10, 1: 6, 2: 10} {
 		inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 			for i, v := range []string{"2", "9", "5"} {
-				must(t, w[i].Set("f", v))
+				must.Succeed(t, w[i].Set("f", v))
 			}
 			p := w.instance(t, redlock.Config{})
 			for i, d := range []time.Duration{3, 1, 2} { // the highest counter is never the last answer of the majority
@@ -136,7 +137,7 @@ func TestQuorumTokenExceedsTheMajority(t *testing.T) {
 				p.links[down].Cut()
 			}
 			l := p.NewLock("k", redlock.WithQuorumFencing("f"))
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			if l.FencingToken() != want {
 				t.Errorf("without node %d: token %d, want %d", down, l.FencingToken(), want)
 			}
@@ -149,11 +150,11 @@ func TestQuorumTokenExceedsTheMajority(t *testing.T) {
 func TestQuorumTokenOfALateNodeStays(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		w.raiseCounter(t, "f")
-		must(t, w[2].Set("f", "100"))
+		must.Succeed(t, w[2].Set("f", "100"))
 		p := w.instance(t, redlock.Config{})
 		p.links[2].Delay(bubble.ToServer, 20*time.Millisecond)
 		l := p.NewLock("k", redlock.WithQuorumFencing("f"))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		time.Sleep(time.Second)
 		if v, _ := w[2].Get("f"); l.FencingToken() != 2 || v != "100" || w.holding("k") != 3 {
 			t.Errorf("token %d, late counter %s, lease on %d nodes", l.FencingToken(), v, w.holding("k"))
@@ -168,7 +169,7 @@ func TestQuorumTokenOfALateNodeStays(t *testing.T) {
 		w.wantFree(t, "k")
 		p.links[2].Delay(bubble.ToServer, 0)
 		p.links[0].Cut()
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		if l.FencingToken() != 101 {
 			t.Errorf("token %d, want 101", l.FencingToken())
 		}
@@ -181,7 +182,7 @@ func TestQuorumTokenReachesALateNode(t *testing.T) {
 		w.raiseCounter(t, "f")
 		p := w.instance(t, redlock.Config{})
 		p.links[2].Delay(bubble.ToServer, 20*time.Millisecond)
-		must(t, p.NewLock("k", redlock.WithQuorumFencing("f")).TryLock(t.Context()))
+		must.Succeed(t, p.NewLock("k", redlock.WithQuorumFencing("f")).TryLock(t.Context()))
 		time.Sleep(time.Second)
 		if v, _ := w[2].Get("f"); v != "2" {
 			t.Errorf("its counter is %q", v)
@@ -232,7 +233,7 @@ func TestLeaseWithoutItsQuorumTokenIsNotHeld(t *testing.T) {
 		}
 		begin := time.Now()
 		l := b.NewLock("k", redlock.WithQuorumFencing("f"))
-		must(t, l.Lock(t.Context()))
+		must.Succeed(t, l.Lock(t.Context()))
 		if d := time.Since(begin); d > 6*time.Second || l.FencingToken() == 0 {
 			t.Errorf("token %d after %v", l.FencingToken(), d)
 		}
@@ -275,13 +276,13 @@ func TestHealingRestoresTheQuorumToken(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		l := w.instance(t, redlock.Config{}).NewLock("k", redlock.WithQuorumFencing("f"))
 		for range 3 {
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			mustRelease(t, l)
 		}
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait() // until the last node has answered
 		w[1].FlushAll()
-		must(t, l.Extend(t.Context(), time.Minute))
+		must.Succeed(t, l.Extend(t.Context(), time.Minute))
 		time.Sleep(time.Second)
 		if v, _ := w[1].Get("f"); v != "4" || w.holding("k") != 3 {
 			t.Errorf("its counter is %q, the lease is on %d nodes", v, w.holding("k"))
@@ -296,7 +297,7 @@ func TestQuorumTokenExceedsTheFloor(t *testing.T) {
 			redlock.WithFenceFloor(func(context.Context) (uint64, error) { return floor, nil }))
 		for _, step := range []struct{ floor, want uint64 }{{0, 1}, {100, 101}, {50, 102}, {1<<53 + 1, 1<<53 + 2}, {math.MaxInt64 - 1, math.MaxInt64}} {
 			floor = step.floor
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			if l.FencingToken() != step.want {
 				t.Errorf("with floor %d the token is %d, want %d", floor, l.FencingToken(), step.want)
 			}
@@ -318,11 +319,11 @@ func TestQuorumFencingNeedsCountersOnAMajority(t *testing.T) {
 		s := newSite(t, 3)
 		l := s.manager(t, redlock.Config{}).NewLock(redistest.Key(t), redlock.WithQuorumFencing("f"))
 		for i := range bad {
-			must(t, s.servers[i].Client().Set(t.Context(), "f", "nonsense", 0).Err())
+			must.Succeed(t, s.servers[i].Client().Set(t.Context(), "f", "nonsense", 0).Err())
 		}
 		err := l.TryLock(t.Context())
 		if bad == 1 {
-			must(t, err)
+			must.Succeed(t, err)
 			continue
 		}
 		wantIs(t, err, redlock.ErrNotAcquired)
@@ -353,7 +354,7 @@ func TestQuorumFencingThroughAPlainNode(t *testing.T) {
 		p := w.instance(t, redlock.Config{}, func(c *redis.Client) redlock.Node { return struct{ redlock.Node }{c} })
 		l := p.NewLock("k", redlock.WithQuorumFencing("f"))
 		for i := uint64(1); i <= 3; i++ {
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			if l.FencingToken() != i {
 				t.Errorf("token %d, want %d", l.FencingToken(), i)
 			}

@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -18,8 +19,8 @@ func TestErrorSaysThatACommandWasNotSent(t *testing.T) {
 		c := link.Client(t, func(o *redis.Options) { o.PoolSize = 2 }) // one for leases
 		m := manager(t, []redlock.Node{c}, redlock.Config{Attempts: 1})
 		warm := m.NewLock("warm")
-		must(t, warm.TryLock(t.Context()))
-		must(t, warm.Unlock(t.Context()))
+		must.Succeed(t, warm.TryLock(t.Context()))
+		must.Succeed(t, warm.Unlock(t.Context()))
 		link.Hold(bubble.ToServer)
 		async(t, func() { _ = m.NewLock("a").TryLock(t.Context()) })
 		time.Sleep(300 * time.Millisecond)

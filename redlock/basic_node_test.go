@@ -8,6 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -49,12 +50,12 @@ func TestLateCopyOfAShortRenewalMakesNoSecondHolder(t *testing.T) {
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
 		n := new(repeatingNode)
 		l := w.instance(t, redlock.Config{}, repeating(n)).NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		n.lateCopy = 800 * time.Millisecond
-		must(t, l.Extend(t.Context(), time.Second))
+		must.Succeed(t, l.Extend(t.Context(), time.Second))
 		wantIs(t, l.Extend(t.Context(), time.Hour), redlock.ErrInconclusive)
 		time.Sleep(2 * time.Second)
-		must(t, w.instance(t, redlock.Config{}).NewLock("k").TryLock(t.Context()))
+		must.Succeed(t, w.instance(t, redlock.Config{}).NewLock("k").TryLock(t.Context()))
 		if l.Held() {
 			t.Error("two holders")
 		}
@@ -65,7 +66,7 @@ func TestErrorOfTheLastCopyProvesNothingAboutTheFirst(t *testing.T) {
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
 		n := new(repeatingNode)
 		l := w.instance(t, redlock.Config{Attempts: 1}, repeating(n)).NewLock("k")
-		must(t, l.TryLock(t.Context())) // from now on scripts are known to work
+		must.Succeed(t, l.TryLock(t.Context())) // from now on scripts are known to work
 		mustRelease(t, l)
 		n.loseReply = true
 		wantIs(t, l.TryLock(t.Context()), redlock.ErrNotAcquired)

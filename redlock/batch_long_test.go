@@ -16,6 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -77,7 +78,7 @@ func TestAnswersOfABatchGoToTheirCommands(t *testing.T) {
 				for i := range 60 {
 					locks = append(locks, us.NewLock(strconv.Itoa(i), opts(i)...))
 					if i%3 == 0 {
-						must(t, them.NewLock(locks[i].Key()).TryLock(t.Context()))
+						must.Succeed(t, them.NewLock(locks[i].Key()).TryLock(t.Context()))
 					}
 				}
 				synctest.Wait()
@@ -108,8 +109,8 @@ func TestRenewalsGoBeforeAcquisitions(t *testing.T) {
 		p := w.instance(t, redlock.Config{Attempts: 1})
 		p.warmUp(t)
 		renewed, released := p.NewLock("renewed"), p.NewLock("released")
-		must(t, renewed.TryLock(t.Context()))
-		must(t, released.TryLock(t.Context()))
+		must.Succeed(t, renewed.TryLock(t.Context()))
+		must.Succeed(t, released.TryLock(t.Context()))
 		var acquisitions atomic.Int64
 		seen := make(map[string]int64)
 		var mu sync.Mutex
@@ -126,11 +127,11 @@ func TestRenewalsGoBeforeAcquisitions(t *testing.T) {
 		})
 		p.each(func(l *bubble.Link) { l.Delay(bubble.Both, 10*time.Millisecond) })
 		for _, l := range p.locks(crowd) {
-			async(t, func() { must(t, l.TryLock(t.Context())) })
+			async(t, func() { must.Succeed(t, l.TryLock(t.Context())) })
 		}
 		synctest.Wait() // all are in the queue, or under way
-		async(t, func() { must(t, renewed.Extend(t.Context(), time.Minute)) })
-		async(t, func() { must(t, released.Unlock(t.Context())) })
+		async(t, func() { must.Succeed(t, renewed.Extend(t.Context(), time.Minute)) })
+		async(t, func() { must.Succeed(t, released.Unlock(t.Context())) })
 		time.Sleep(5 * time.Second)
 		mu.Lock()
 		defer mu.Unlock()

@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -41,9 +42,9 @@ func (p *instance) locks(n int, opts ...redlock.LockOption) (locks []*redlock.Lo
 func (p *instance) warmUp(t *testing.T) {
 	t.Helper()
 	l := p.NewLock("warm")
-	must(t, l.TryLock(t.Context()))
+	must.Succeed(t, l.TryLock(t.Context()))
 	synctest.Wait()
-	must(t, l.Extend(t.Context(), time.Minute))
+	must.Succeed(t, l.Extend(t.Context(), time.Minute))
 	mustRelease(t, l)
 	p.each(func(l *bubble.Link) { l.Delay(bubble.Both, 5*time.Millisecond) })
 	locks := p.locks(20)
@@ -161,12 +162,12 @@ func TestSilentPipelineDelaysNoOther(t *testing.T) {
 		p := w.instance(t, redlock.Config{OperationTimeout: 2 * time.Second})
 		p.warmUp(t)
 		p.links[0].Delay(bubble.ToServer, 1900*time.Millisecond)
-		async(t, func() { must(t, p.NewLock("slow").TryLock(t.Context())) })
+		async(t, func() { must.Succeed(t, p.NewLock("slow").TryLock(t.Context())) })
 		time.Sleep(10 * time.Millisecond)
 		p.links[0].Delay(bubble.ToServer, 0)
 		for _, l := range p.locks(3) {
 			begin := time.Now()
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			if d := time.Since(begin); d > 20*time.Millisecond {
 				t.Errorf("it took %v", d)
 			}
@@ -188,10 +189,10 @@ func TestTimeoutBeginsWhenTheCommandIsSent(t *testing.T) {
 		p.links[0].Delay(bubble.Both, 150*time.Millisecond)
 		var connected sync.WaitGroup
 		for range connections { // all that there may be, in both pools of the client
-			connected.Go(func() { must(t, client.Ping(t.Context()).Err()) })
+			connected.Go(func() { must.Succeed(t, client.Ping(t.Context()).Err()) })
 			connected.Go(func() {
 				_, err := client.Pipelined(t.Context(), func(p redis.Pipeliner) error { p.Ping(t.Context()); p.Ping(t.Context()); return nil })
-				must(t, err)
+				must.Succeed(t, err)
 			})
 		}
 		connected.Wait()
@@ -238,13 +239,13 @@ func TestCommandsQueuedMeanwhileAreSent(t *testing.T) {
 			"Unlock":  func() error { return l.Unlock(t.Context()) },
 		} {
 			if name != "TryLock" {
-				must(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.TryLock(t.Context()))
 			}
 			p.links[0].Delay(bubble.Both, 50*time.Millisecond)
-			async(t, func() { must(t, operate()) })
+			async(t, func() { must.Succeed(t, operate()) })
 			time.Sleep(10 * time.Millisecond)
 			begin := time.Now()
-			must(t, m.NewLock("behind "+name).TryLock(t.Context()))
+			must.Succeed(t, m.NewLock("behind "+name).TryLock(t.Context()))
 			if d := time.Since(begin); d > 250*time.Millisecond {
 				t.Errorf("behind %s: it took %v", name, d)
 			}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -24,7 +25,7 @@ func benchRedlock(b *testing.B) *redlock.Manager {
 
 func benchAcquire(b *testing.B, l *redlock.Lock) {
 	for b.Loop() {
-		must(b, l.TryLock(b.Context()))
+		must.Succeed(b, l.TryLock(b.Context()))
 		mustRelease(b, l)
 	}
 }
@@ -55,7 +56,7 @@ func BenchmarkPing(b *testing.B) {
 	c := redis.NewClient(&redis.Options{Addr: redistest.Single(b)})
 	defer c.Close()
 	for b.Loop() {
-		must(b, c.Ping(b.Context()).Err())
+		must.Succeed(b, c.Ping(b.Context()).Err())
 	}
 }
 
@@ -63,9 +64,9 @@ func BenchmarkExtend(b *testing.B) {
 	for name, m := range map[string]func(*testing.B) *redlock.Manager{"single": benchSingle, "redlock": benchRedlock} {
 		b.Run(name, func(b *testing.B) {
 			l := m(b).NewLock(redistest.Key(b))
-			must(b, l.TryLock(b.Context()))
+			must.Succeed(b, l.TryLock(b.Context()))
 			for b.Loop() {
-				must(b, l.Extend(b.Context(), time.Minute))
+				must.Succeed(b, l.Extend(b.Context(), time.Minute))
 			}
 			mustRelease(b, l)
 		})
@@ -78,7 +79,7 @@ func BenchmarkHandover(b *testing.B) {
 			m := m(b)
 			key := redistest.Key(b)
 			holder, waiter := m.NewLock(key), m.NewLock(key)
-			must(b, holder.TryLock(b.Context()))
+			must.Succeed(b, holder.TryLock(b.Context()))
 			for b.Loop() {
 				b.StopTimer()
 				got := make(chan error)
@@ -86,7 +87,7 @@ func BenchmarkHandover(b *testing.B) {
 				time.Sleep(5 * time.Millisecond)
 				b.StartTimer()
 				mustRelease(b, holder)
-				must(b, <-got)
+				must.Succeed(b, <-got)
 				holder, waiter = waiter, holder
 			}
 			mustRelease(b, holder)
@@ -96,7 +97,7 @@ func BenchmarkHandover(b *testing.B) {
 
 func BenchmarkHeld(b *testing.B) {
 	l := benchSingle(b).NewLock(redistest.Key(b))
-	must(b, l.TryLock(b.Context()))
+	must.Succeed(b, l.TryLock(b.Context()))
 	b.ReportAllocs()
 	for b.Loop() {
 		if !l.Held() {

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -24,7 +25,7 @@ func TestCommandHasATimeoutEvenIfItsClientAndContextHaveNone(t *testing.T) {
 			const ot = time.Second
 			m := s.manager(t, redlock.Config{OperationTimeout: ot, Attempts: 1}, withReadTimeout(-1))
 			warm := m.NewLock(redistest.Key(t))
-			must(t, warm.TryLock(context.Background()))
+			must.Succeed(t, warm.TryLock(context.Background()))
 			mustRelease(t, warm)
 			l := m.NewLock(redistest.Key(t))
 			s.proxies[0].Hold(dir)
@@ -50,14 +51,14 @@ func TestReleaseBeforeTheNextOnesSubscription(t *testing.T) {
 		for _, after := range []time.Duration{0, time.Millisecond, 5 * time.Millisecond, 15 * time.Millisecond, 25 * time.Millisecond} {
 			p := w.instance(t, redlock.Config{})
 			warm := p.NewLock("warm")
-			must(t, warm.TryLock(t.Context()))
+			must.Succeed(t, warm.TryLock(t.Context()))
 			mustRelease(t, warm)
 			p.each(func(l *bubble.Link) { l.Delay(bubble.Both, 10*time.Millisecond) })
 			locks := make(chan *redlock.Lock, 2)
 			for range cap(locks) {
 				async(t, func() {
 					l := p.NewLock("k")
-					must(t, l.Lock(t.Context()))
+					must.Succeed(t, l.Lock(t.Context()))
 					locks <- l
 				})
 			}
@@ -98,13 +99,13 @@ func TestHooksSeeAllCommands(t *testing.T) {
 	}))
 	for _, m := range []*redlock.Manager{first, manager(t, []redlock.Node{c}, redlock.Config{})} {
 		l := m.NewLock(redistest.Key(t))
-		must(t, l.TryLock(context.Background()))
+		must.Succeed(t, l.TryLock(context.Background()))
 		mustRelease(t, l) // loads the script
 		mu.Lock()
 		seen = nil
 		mu.Unlock()
-		must(t, l.TryLock(context.Background()))
-		must(t, l.Unlock(context.Background()))
+		must.Succeed(t, l.TryLock(context.Background()))
+		must.Succeed(t, l.Unlock(context.Background()))
 		mu.Lock()
 		if got := strings.Join(seen, " "); got != "set evalsha" {
 			t.Errorf("the hook sees %q", got)
@@ -116,7 +117,7 @@ func TestHooksSeeAllCommands(t *testing.T) {
 func TestLockReportsACommandThatItsScriptMayNotCall(t *testing.T) {
 	s := newSite(t, 1)
 	for _, command := range []string{"get", "set", "incr"} {
-		must(t, s.servers[0].Client().Do(t.Context(), "ACL", "SETUSER", command, "on", ">secret", "~*", "+@all", "-"+command).Err())
+		must.Succeed(t, s.servers[0].Client().Do(t.Context(), "ACL", "SETUSER", command, "on", ">secret", "~*", "+@all", "-"+command).Err())
 		m := s.manager(t, redlock.Config{}, func(o *redis.Options) { o.Username, o.Password = command, "secret" })
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
@@ -132,7 +133,7 @@ func TestUnlockDoesNotWaitForANodeThatIsDown(t *testing.T) {
 		inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 			p := w.instance(t, redlock.Config{})
 			l := p.NewLock("k", redlock.WithAutoRenew(time.Second))
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			synctest.Wait()
 			fail(p.links[2])
 			time.Sleep(1700 * time.Millisecond)
@@ -154,7 +155,7 @@ func TestStopRenewingLeavesOneLeaseToExpire(t *testing.T) {
 		l := w.instance(t, redlock.Config{}).NewLock("k", redlock.WithAutoRenew(10*time.Second),
 			redlock.WithRenewalTimer(func(time.Duration) { renewals.Add(1) }))
 		for range 2 {
-			must(t, l.Lock(t.Context()))
+			must.Succeed(t, l.Lock(t.Context()))
 			time.Sleep(45 * time.Second)
 			l.StopRenewing()
 			until := l.ValidUntil()

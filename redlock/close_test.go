@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -43,7 +44,7 @@ func wantEnded(t *testing.T, begin time.Time, ended <-chan ending) {
 func TestCloseUndoesAnAcquisitionInFlight(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{OperationTimeout: time.Second})
-		must(t, p.NewLock("warm").TryLock(t.Context()))
+		must.Succeed(t, p.NewLock("warm").TryLock(t.Context()))
 		time.Sleep(100 * time.Millisecond) // every node has a connection
 		p.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, 100*time.Millisecond) })
 		p.links[2].Silence()
@@ -77,7 +78,7 @@ func TestCloseEndsThePausesOfAnAcquisition(t *testing.T) {
 				ended := p.async(t, func() error { return acquire(p.NewLock("k"), t.Context()) })
 				time.Sleep(10 * time.Second)
 				begin := time.Now()
-				must(t, p.Close())
+				must.Succeed(t, p.Close())
 				wantEnded(t, begin, ended)
 			})
 		})
@@ -87,14 +88,14 @@ func TestCloseEndsThePausesOfAnAcquisition(t *testing.T) {
 func TestCloseEndsAllWaiters(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		us, them := w.instance(t, redlock.Config{}), w.instance(t, redlock.Config{})
-		must(t, them.NewLock("k").TryLock(t.Context()))
+		must.Succeed(t, them.NewLock("k").TryLock(t.Context()))
 		var queue []<-chan ending
 		for range 10 {
 			queue = append(queue, us.async(t, func() error { return us.NewLock("k").Lock(t.Context()) }))
 		}
 		time.Sleep(time.Second)
 		begin := time.Now()
-		must(t, us.Close())
+		must.Succeed(t, us.Close())
 		for _, ended := range queue {
 			wantEnded(t, begin, ended)
 		}
@@ -106,11 +107,11 @@ func TestCloseDuringUnlockIsNoLoss(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{OperationTimeout: time.Second})
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		p.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, 100*time.Millisecond) })
 		ended := p.async(t, func() error { return l.Unlock(t.Context()) })
 		time.Sleep(50 * time.Millisecond)
-		must(t, p.Close())
+		must.Succeed(t, p.Close())
 		err := (<-ended).err
 		wantIs(t, err, redlock.ErrClosed)
 		if errors.Is(err, redlock.ErrLockLost) {

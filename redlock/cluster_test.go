@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -47,13 +48,13 @@ func (w world) cluster(t *testing.T) (*redis.ClusterClient, []*bubble.Link) {
 func (w world) locksByPrimary(t *testing.T, p *instance, n int) (on [2][]*redlock.Lock) {
 	t.Helper()
 	for _, l := range p.locks(n) {
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		for i, s := range w {
 			if s.Exists(l.Key()) {
 				on[i] = append(on[i], l)
 			}
 		}
-		must(t, l.Unlock(t.Context()))
+		must.Succeed(t, l.Unlock(t.Context()))
 	}
 	return on
 }
@@ -76,7 +77,7 @@ func TestFailedPrimaryOfAClusterDelaysNoOther(t *testing.T) {
 		for _, l := range mine[1] {
 			async(t, func() {
 				begin := time.Now()
-				must(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.TryLock(t.Context()))
 				if d := time.Since(begin); d > 50*time.Millisecond {
 					t.Errorf("%s took %v", l.Key(), d)
 				}
@@ -95,7 +96,7 @@ func TestLockWaitsUntilASlotHasMoved(t *testing.T) {
 		c, _ := w.cluster(t)
 		m := manager(t, []redlock.Node{c}, redlock.Config{})
 		l := m.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		mustRelease(t, l)
 		var moving atomic.Bool
 		moving.Store(true)
@@ -109,6 +110,6 @@ func TestLockWaitsUntilASlotHasMoved(t *testing.T) {
 			})
 		}
 		time.AfterFunc(300*time.Millisecond, func() { moving.Store(false) })
-		awaitAcquired(t, wait(t, l), time.Second)
+		awaitAcquired(t, startWaiter(t, l), time.Second)
 	})
 }

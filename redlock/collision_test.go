@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -15,7 +16,7 @@ import (
 func (w world) splitContenders(t *testing.T, opts ...redlock.LockOption) (contenders []*redlock.Lock) {
 	for i := range w {
 		p := w.instance(t, redlock.Config{})
-		must(t, p.NewLock("warm").Lock(t.Context())) // opens connections
+		must.Succeed(t, p.NewLock("warm").Lock(t.Context())) // opens connections
 		time.Sleep(time.Minute)
 		for j, link := range p.links {
 			if i != j {
@@ -33,7 +34,7 @@ func TestContendersSplitTheNodesThatWork(t *testing.T) {
 		var contenders []*redlock.Lock
 		for i := range 2 {
 			p := w.instance(t, redlock.Config{})
-			must(t, p.NewLock("warm").Lock(t.Context())) // opens connections
+			must.Succeed(t, p.NewLock("warm").Lock(t.Context())) // opens connections
 			time.Sleep(time.Minute)
 			p.links[i].Delay(bubble.Both, 2*time.Millisecond)
 			p.links[2].Cut()
@@ -73,10 +74,10 @@ func TestErrorOfAnInterruptedAttemptHasTheLastFailure(t *testing.T) {
 func TestWaiterBehindDeadContendersPollsRarely(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		for i, c := range []string{"a", "b"} {
-			must(t, w[i].Set("k", strings.Repeat(c, 40)))
+			must.Succeed(t, w[i].Set("k", strings.Repeat(c, 40)))
 			w[i].SetTTL("k", time.Hour)
 		}
-		got := wait(t, w.instance(t, redlock.Config{Expiry: time.Hour}).NewLock("k"))
+		got := startWaiter(t, w.instance(t, redlock.Config{Expiry: time.Hour}).NewLock("k"))
 		time.Sleep(5 * time.Minute)
 		before := w.commands()
 		time.Sleep(10 * time.Minute)

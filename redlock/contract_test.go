@@ -13,16 +13,18 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
 func TestExtendDoesNotChangeTheLocksExpiry(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		l := w.instance(t, redlock.Config{Expiry: 10 * time.Second}).NewLock("k", redlock.WithAutoRenew(3*time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait() // until it stands on the last server
-		must(t, l.Extend(t.Context(), time.Hour))
+		must.Succeed(t, l.Extend(t.Context(), time.Hour))
 		synctest.Wait()
 		for i, s := range w {
 			if s.TTL("k") != time.Hour {
@@ -43,7 +45,7 @@ func TestExtendDoesNotChangeTheLocksExpiry(t *testing.T) {
 			t.Errorf("valid for %v after the next renewal", left)
 		}
 		mustRelease(t, l)
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		if left := time.Until(l.ValidUntil()); left != 9898*time.Millisecond {
 			t.Errorf("the next lease is valid for %v", left)
 		}
@@ -63,11 +65,11 @@ func TestValidityCountsFromTheFirstCommand(t *testing.T) {
 			}
 		}
 		began := time.Now()
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		wantValidity("TryLock", began)
 		time.Sleep(time.Second)
 		began = time.Now()
-		must(t, l.Extend(t.Context(), 10*time.Second))
+		must.Succeed(t, l.Extend(t.Context(), 10*time.Second))
 		wantValidity("Extend", began)
 	})
 }
@@ -75,7 +77,7 @@ func TestValidityCountsFromTheFirstCommand(t *testing.T) {
 func TestSecondTryLockOnAHeldHandle(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		l := w.instance(t, redlock.Config{}).NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		until := l.ValidUntil()
 		time.Sleep(time.Second)
 		wantIs(t, l.TryLock(t.Context()), redlock.ErrAlreadyHeld)
@@ -90,12 +92,12 @@ func TestExpiredHandleCanAcquireAgain(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		l := w.instance(t, redlock.Config{Expiry: time.Second}).NewLock("k")
 		first := l.Lost()
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		if l.Lost() != first {
 			t.Error("the channel of a new handle is not its first lease's")
 		}
 		time.Sleep(2 * time.Second)
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		select {
 		case <-first:
 		default:
@@ -125,7 +127,7 @@ func TestUnheldHandle(t *testing.T) {
 			}
 		}
 		check()
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		mustRelease(t, l)
 		check()
 	})
@@ -134,7 +136,7 @@ func TestUnheldHandle(t *testing.T) {
 func TestErrorsWorkWithIsAndAs(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		a, b := w.instance(t, redlock.Config{Expiry: time.Second}).NewLock("k"), w.instance(t, redlock.Config{Attempts: 1}).NewLock("k")
-		must(t, a.TryLock(t.Context()))
+		must.Succeed(t, a.TryLock(t.Context()))
 		synctest.Wait()
 		err := b.TryLock(t.Context())
 		wantIs(t, err, redlock.ErrNotAcquired)
@@ -159,10 +161,10 @@ func TestErrorsWorkWithIsAndAs(t *testing.T) {
 // A SET to one node is still in flight when the others report another holder. It is undone.
 func TestContentionIsNotANodeError(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
-		must(t, w.instance(t, redlock.Config{}).NewLock("k").TryLock(t.Context()))
+		must.Succeed(t, w.instance(t, redlock.Config{}).NewLock("k").TryLock(t.Context()))
 		p := w.instance(t, redlock.Config{Attempts: 1})
 		warm := p.NewLock("warm")
-		must(t, warm.TryLock(t.Context()))
+		must.Succeed(t, warm.TryLock(t.Context()))
 		synctest.Wait()
 		mustRelease(t, warm)
 		for _, l := range p.links[:2] {
@@ -182,7 +184,7 @@ func TestContentionIsNotANodeError(t *testing.T) {
 
 func TestTryLockMakesTheConfiguredAttempts(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
-		must(t, w.instance(t, redlock.Config{}).NewLock("k").TryLock(t.Context()))
+		must.Succeed(t, w.instance(t, redlock.Config{}).NewLock("k").TryLock(t.Context()))
 		l := w.instance(t, redlock.Config{Attempts: 5, RetryDelay: time.Second}).NewLock("k")
 		begin := time.Now()
 		wantIs(t, l.TryLock(t.Context()), redlock.ErrNotAcquired)
@@ -195,7 +197,7 @@ func TestTryLockMakesTheConfiguredAttempts(t *testing.T) {
 // In virtual time, waiting for the goroutine that is in its back-off would take measurable time, or never end.
 func TestHandleReturnsAtOnceWhileTryLockWaits(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
-		must(t, w.instance(t, redlock.Config{}).NewLock("k").TryLock(t.Context()))
+		must.Succeed(t, w.instance(t, redlock.Config{}).NewLock("k").TryLock(t.Context()))
 		p := w.instance(t, redlock.Config{RetryDelay: time.Second})
 		p.each(func(l *bubble.Link) { l.Delay(bubble.Both, 50*time.Millisecond) })
 		l := p.NewLock("k")
@@ -249,14 +251,14 @@ func TestHundredGoroutinesShareAHandle(t *testing.T) {
 func TestCloseEndsWaitersAndRenewals(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		us, them := w.instance(t, redlock.Config{Expiry: 10 * time.Second}), w.instance(t, redlock.Config{})
-		must(t, them.NewLock("taken").TryLock(t.Context()))
+		must.Succeed(t, them.NewLock("taken").TryLock(t.Context()))
 		l := us.NewLock("k", redlock.WithAutoRenew(time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		waited := make(chan error, 1)
 		async(t, func() { waited <- us.NewLock("taken").Lock(t.Context()) })
 		time.Sleep(2500 * time.Millisecond)
-		must(t, us.Close())
-		must(t, us.Close())
+		must.Succeed(t, us.Close())
+		must.Succeed(t, us.Close())
 		wantIs(t, <-waited, redlock.ErrClosed)
 		// The lease expires, and its loss is reported in time.
 		if !l.Held() {
@@ -279,7 +281,7 @@ func TestCloseHasATimeout(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, w world) {
 				p := w.instance(t, redlock.Config{OperationTimeout: 300 * time.Millisecond, Attempts: 1})
-				must(t, p.NewLock("a").TryLock(t.Context()))
+				must.Succeed(t, p.NewLock("a").TryLock(t.Context()))
 				p.each(sever)
 				_ = p.NewLock("b").TryLock(t.Context()) // leaves something to settle
 				begin := time.Now()
@@ -297,13 +299,13 @@ func TestCloseHasATimeout(t *testing.T) {
 func monitor(t *testing.T, addr string) <-chan string {
 	t.Helper()
 	conn, err := net.Dial("tcp", addr)
-	must(t, err)
+	must.Succeed(t, err)
 	lines := make(chan string, 1000)
 	in := bufio.NewReader(conn)
 	_, err = conn.Write([]byte("MONITOR\r\n"))
-	must(t, err)
+	must.Succeed(t, err)
 	ok, err := in.ReadString('\n')
-	must(t, err)
+	must.Succeed(t, err)
 	if ok != "+OK\r\n" {
 		t.Fatal(ok)
 	}
@@ -343,7 +345,7 @@ func TestBareLeaseHasTheCommandAndValueOfOtherClients(t *testing.T) {
 			lines = append(lines, monitor(t, srv.Addr()))
 		}
 		l := s.manager(t, redlock.Config{Expiry: 12345 * time.Millisecond}).NewLock(key)
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		tokens := map[string]bool{}
 		want := regexp.MustCompile(`(?i)^\+[0-9.]+ \[0 [0-9.:]+\] "SET" "` + regexp.QuoteMeta(key) + `" "([0-9a-f]{40})" "NX" "PX" "12345"\r\n$`)
 		for i := range lines {
@@ -353,7 +355,7 @@ func TestBareLeaseHasTheCommandAndValueOfOtherClients(t *testing.T) {
 				t.Fatalf("server %d executed %s", i, line)
 			}
 			tokens[m[1]] = true
-			eventually(t, time.Second, "the value is the token", func() bool { return s.at(t, i, key) == m[1] })
+			wait.For(t, "the value is the token", func() bool { return s.at(t, i, key) == m[1] })
 		}
 		if len(tokens) != 1 {
 			t.Errorf("%d tokens for one attempt", len(tokens))
@@ -362,7 +364,7 @@ func TestBareLeaseHasTheCommandAndValueOfOtherClients(t *testing.T) {
 		mustRelease(t, l)
 		s.wantFree(t, key, time.Second)
 		for _, srv := range s.servers {
-			must(t, srv.Client().SetNX(t.Context(), key, "another client's value", time.Minute).Err())
+			must.Succeed(t, srv.Client().SetNX(t.Context(), key, "another client's value", time.Minute).Err())
 		}
 		wantIs(t, l.TryLock(t.Context()), redlock.ErrNotAcquired)
 		for i := range s.servers {
@@ -377,11 +379,11 @@ func TestFencedAcquisitionIsOneScript(t *testing.T) {
 	s := newSite(t, 1)
 	key, counter := redistest.Key(t), redistest.Key(t)
 	l := s.manager(t, redlock.Config{}).NewLock(key, redlock.WithFencingToken(counter), redlock.WithMetadata("me: myself"))
-	must(t, l.TryLock(t.Context())) // the server learns the script
+	must.Succeed(t, l.TryLock(t.Context())) // the server learns the script
 	mustRelease(t, l)
 	lines := monitor(t, s.servers[0].Addr())
-	must(t, l.TryLock(t.Context()))
-	must(t, s.servers[0].Client().Echo(t.Context(), "the end").Err())
+	must.Succeed(t, l.TryLock(t.Context()))
+	must.Succeed(t, s.servers[0].Client().Echo(t.Context(), "the end").Err())
 	scripts := 0
 	for line := ""; !strings.Contains(line, "the end"); {
 		line = <-lines

@@ -13,6 +13,8 @@ import (
 	"github.com/go-logr/logr/funcr"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -26,7 +28,7 @@ func delayed(m *redlock.Manager, opts ...redlock.LockOption) (*redlock.Lock, *re
 func wantLockAfter(t *testing.T, l *redlock.Lock, d time.Duration) {
 	t.Helper()
 	begin := time.Now()
-	must(t, l.Lock(t.Context()))
+	must.Succeed(t, l.Lock(t.Context()))
 	if took := time.Since(begin); (took - d).Abs() > 20*time.Millisecond {
 		t.Errorf("it acquired the lease after %v, want %v", took, d)
 	}
@@ -62,11 +64,11 @@ func TestLeaseThatVanishedIsNotFree(t *testing.T) {
 					cfg := redlock.Config{Volatile: c.volatile}
 					a, _ := delayed(w.instance(t, cfg).Manager, redlock.WithAutoRenew(10*time.Second))
 					b, witness := delayed(w.instance(t, cfg).Manager)
-					must(t, a.Lock(t.Context()))
+					must.Succeed(t, a.Lock(t.Context()))
 					time.Sleep(time.Second)
 					if c.witness {
 						_, _, err := witness.Holder(t.Context(), time.Second)
-						must(t, err)
+						must.Succeed(t, err)
 					}
 					time.Sleep(14 * time.Second)
 					w.del(c.keys)
@@ -92,13 +94,13 @@ func TestVolatileTokensGrowWhenNobodyRemembersThem(t *testing.T) {
 		for range 2 {
 			m := w.instance(t, redlock.Config{Volatile: true}).Manager
 			l, _ := delayed(m)
-			must(t, l.Lock(t.Context()))
+			must.Succeed(t, l.Lock(t.Context()))
 			if l.FencingToken() <= last {
 				t.Errorf("token %d follows %d", l.FencingToken(), last)
 			}
 			last = l.FencingToken()
-			must(t, l.Unlock(t.Context()))
-			must(t, m.Close())
+			must.Succeed(t, l.Unlock(t.Context()))
+			must.Succeed(t, m.Close())
 			w.del("k k:timer k:term counter")
 		}
 	})
@@ -122,7 +124,7 @@ func TestLockDelaySlowsNoFirstLeaseHandoverOrTakeover(t *testing.T) {
 				mustRelease(t, l)
 				wait = 0
 			}
-			must(t, m.Close())
+			must.Succeed(t, m.Close())
 		}
 	})
 }
@@ -134,7 +136,7 @@ func TestLateUnlockDoesNotEndTheDelayOfTheNextHolder(t *testing.T) {
 		b, _ := delayed(m)
 		wantLockAfter(t, a, 0)
 		w.del("k")
-		must(t, b.TryLockAfterDelay(t.Context()))
+		must.Succeed(t, b.TryLockAfterDelay(t.Context()))
 		synctest.Wait()
 		w.del("k k:timer")
 		wantIs(t, a.Unlock(t.Context()), redlock.ErrLockLost)
@@ -148,17 +150,17 @@ func TestRestartFromAnOlderSnapshotDelaysANewcomer(t *testing.T) {
 	s := newSite(t, 1)
 	cfg := redlock.Config{OperationTimeout: 5 * time.Second}
 	a, _ := delayed(s.manager(t, cfg))
-	must(t, a.TryLock(t.Context()))
+	must.Succeed(t, a.TryLock(t.Context()))
 	mustRelease(t, a)
-	must(t, s.servers[0].Client().Save(t.Context()).Err())
-	must(t, a.TryLock(t.Context()))
+	must.Succeed(t, s.servers[0].Client().Save(t.Context()).Err())
+	must.Succeed(t, a.TryLock(t.Context()))
 	s.servers[0].Restart()
 	b, _ := delayed(s.manager(t, cfg))
 	if err := b.TryLock(t.Context()); redlock.DelayOf(err) == 0 || !strings.Contains(err.Error(), "restarted") {
 		t.Fatalf("the error is %v", err)
 	}
 	wantIs(t, a.Unlock(t.Context()), redlock.ErrLockLost)
-	if must(t, b.TryLock(t.Context())); b.FencingToken() != 3 {
+	if must.Succeed(t, b.TryLock(t.Context())); b.FencingToken() != 3 {
 		t.Errorf("token %d follows 2", b.FencingToken())
 	}
 }
@@ -169,18 +171,18 @@ func TestRollbackOnTheSameServerDelaysAWitness(t *testing.T) {
 	admin, m := s.servers[0].Client(), s.manager(t, redlock.Config{OperationTimeout: 5 * time.Second})
 	a, _ := delayed(m)
 	b, _ := delayed(m)
-	must(t, a.TryLock(t.Context()))
+	must.Succeed(t, a.TryLock(t.Context()))
 	mustRelease(t, a)
 	counter, record := s.at(t, 0, "counter"), s.at(t, 0, "k:term")
-	must(t, a.TryLock(t.Context()))
+	must.Succeed(t, a.TryLock(t.Context()))
 	wantIs(t, b.TryLock(t.Context()), redlock.ErrNotAcquired)
-	must(t, admin.FlushAll(t.Context()).Err())
-	must(t, admin.MSet(t.Context(), "counter", counter, "k:term", record).Err())
+	must.Succeed(t, admin.FlushAll(t.Context()).Err())
+	must.Succeed(t, admin.MSet(t.Context(), "counter", counter, "k:term", record).Err())
 	if err := b.TryLock(t.Context()); redlock.DelayOf(err) == 0 || !strings.Contains(err.Error(), "gone back") {
 		t.Fatalf("the error is %v", err)
 	}
 	wantIs(t, a.Unlock(t.Context()), redlock.ErrLockLost)
-	if must(t, b.TryLock(t.Context())); b.FencingToken() != 3 {
+	if must.Succeed(t, b.TryLock(t.Context())); b.FencingToken() != 3 {
 		t.Errorf("token %d follows 2", b.FencingToken())
 	}
 }
@@ -191,24 +193,25 @@ func TestHigherCounterBeginsADelayAgainOnlyIfThisServerHadIt(t *testing.T) {
 	cfg := redlock.Config{OperationTimeout: 5 * time.Second}
 	a, _ := delayed(s.manager(t, cfg))
 	late, _ := delayed(s.manager(t, cfg))
-	must(t, a.TryLock(t.Context()))
-	must(t, s.servers[0].Client().Save(t.Context()).Err())
+	must.Succeed(t, a.TryLock(t.Context()))
+	must.Succeed(t, s.servers[0].Client().Save(t.Context()).Err())
 	mustRelease(t, a)
-	must(t, a.TryLock(t.Context()))
+	must.Succeed(t, a.TryLock(t.Context()))
 	wantIs(t, late.TryLock(t.Context()), redlock.ErrNotAcquired)
 	s.servers[0].Restart()
 	first, _ := delayed(s.manager(t, cfg))
 	wantIs(t, first.TryLock(t.Context()), redlock.ErrNotAcquired)
 	timer := s.at(t, 0, "k:timer")
 
-	eventually(t, 5*time.Second, "the late contender has raised the counter", func() bool {
+	wait.For(t, "the late contender has raised the counter", func() bool {
 		return late.TryLock(t.Context()) != nil && s.at(t, 0, "counter") == "2"
 	})
+
 	if now := s.at(t, 0, "k:timer"); now != timer || !strings.HasSuffix(now, "delay server") {
 		t.Errorf("a counter from before the restart has changed the delay from %q to %q", timer, now)
 	}
 
-	must(t, s.servers[0].Client().Set(t.Context(), "counter", 1, 0).Err())
+	must.Succeed(t, s.servers[0].Client().Set(t.Context(), "counter", 1, 0).Err())
 	wantIs(t, late.TryLock(t.Context()), redlock.ErrNotAcquired)
 	if now := s.at(t, 0, "k:timer"); !strings.HasSuffix(now, "delay counter") {
 		t.Errorf("after a rollback on the same server the delay is %q", now)
@@ -218,7 +221,7 @@ func TestHigherCounterBeginsADelayAgainOnlyIfThisServerHadIt(t *testing.T) {
 func TestUserWithoutTheRecordHasALockDelayFromWhatItSaw(t *testing.T) {
 	s := newSite(t, 1)
 	admin := s.servers[0].Client()
-	must(t, admin.ACLSetUser(t.Context(), "u", strings.Fields("on >p ~k ~counter +get +set +del +incr +pttl +pexpire +eval +evalsha +ping")...).Err())
+	must.Succeed(t, admin.ACLSetUser(t.Context(), "u", strings.Fields("on >p ~k ~counter +get +set +del +incr +pttl +pexpire +eval +evalsha +ping")...).Err())
 	var asked atomic.Int32
 	m := s.manager(t, redlock.Config{OperationTimeout: 5 * time.Second, Logger: funcr.New(func(_, line string) {
 		if strings.Contains(line, "~k:term ~k:timer +info") {
@@ -227,27 +230,27 @@ func TestUserWithoutTheRecordHasALockDelayFromWhatItSaw(t *testing.T) {
 	}, funcr.Options{})}, func(o *redis.Options) { o.Username, o.Password = "u", "p" })
 	a, _ := delayed(m)
 	b, _ := delayed(m)
-	must(t, a.TryLock(t.Context()))
-	must(t, a.Extend(t.Context(), 30*time.Second))
+	must.Succeed(t, a.TryLock(t.Context()))
+	must.Succeed(t, a.Extend(t.Context(), 30*time.Second))
 	wantIs(t, b.TryLock(t.Context()), redlock.ErrNotAcquired)
-	must(t, admin.FlushAll(t.Context()).Err())
+	must.Succeed(t, admin.FlushAll(t.Context()).Err())
 	if err := b.TryLock(t.Context()); redlock.DelayOf(err) == 0 {
 		t.Fatalf("the error is %v", err)
 	}
 	wantIs(t, a.Unlock(t.Context()), redlock.ErrLockLost)
-	if must(t, b.TryLock(t.Context())); b.FencingToken() != 2 {
+	if must.Succeed(t, b.TryLock(t.Context())); b.FencingToken() != 2 {
 		t.Errorf("token %d follows 1", b.FencingToken())
 	}
-	eventually(t, 5*time.Second, "each contender has named the rights once", func() bool { return asked.Load() == 2 })
+	wait.For(t, "each contender has named the rights once", func() bool { return asked.Load() == 2 })
 }
 
 func TestFullServerStillRenewsAndReleases(t *testing.T) {
 	s := newSite(t, 1)
 	a, _ := delayed(s.manager(t, redlock.Config{OperationTimeout: 5 * time.Second}))
-	must(t, a.TryLock(t.Context()))
-	must(t, s.servers[0].Client().ConfigSet(t.Context(), "maxmemory", "1").Err())
-	must(t, a.Extend(t.Context(), 30*time.Second))
+	must.Succeed(t, a.TryLock(t.Context()))
+	must.Succeed(t, s.servers[0].Client().ConfigSet(t.Context(), "maxmemory", "1").Err())
+	must.Succeed(t, a.Extend(t.Context(), 30*time.Second))
 	mustRelease(t, a)
-	must(t, s.servers[0].Client().ConfigSet(t.Context(), "maxmemory", "0").Err())
-	must(t, a.TryLock(t.Context()))
+	must.Succeed(t, s.servers[0].Client().ConfigSet(t.Context(), "maxmemory", "0").Err())
+	must.Succeed(t, a.TryLock(t.Context()))
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -18,7 +19,7 @@ func withShortRenewalPending(t *testing.T, f func(t *testing.T, w world, p *inst
 		p := w.instance(t, redlock.Config{Expiry: 10 * time.Second, OperationTimeout: 2 * time.Second})
 		p.warmUp(t)
 		l := p.NewLock("k", redlock.WithRenewDeadline(9*time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		time.Sleep(time.Second)
 		p.each(func(l *bubble.Link) { l.Delay(bubble.ToServer, 300*time.Millisecond) })
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
@@ -79,7 +80,7 @@ func TestShorterRenewalAnsweredMeanwhile(t *testing.T) {
 func TestLateAnswerToAShorterRenewalLiftsItsLimit(t *testing.T) {
 	withShortRenewalPending(t, func(t *testing.T, w world, p *instance, l *redlock.Lock) {
 		time.Sleep(500 * time.Millisecond)
-		must(t, l.Extend(t.Context(), time.Hour))
+		must.Succeed(t, l.Extend(t.Context(), time.Hour))
 		if left := time.Until(l.ValidUntil()); left < 59*time.Minute {
 			t.Errorf("valid for %v", left)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -28,12 +29,12 @@ func TestLeaseIsRenewedInTimeAfterAShortExtend(t *testing.T) {
 			inVirtualTimeOn(t, c.nodes, func(t *testing.T, w world) {
 				p := w.instance(t, redlock.Config{}, func(c *redis.Client) redlock.Node { return &repeatingNode{Node: c} })
 				l := p.NewLock("k", redlock.WithAutoRenew(5*time.Second))
-				must(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.TryLock(t.Context()))
 				time.Sleep(time.Second) // until every node has the lease
 				for _, link := range p.links[:c.silent] {
 					link.Drop(bubble.Both)
 				}
-				must(t, l.Extend(t.Context(), c.ttl)) // such a node may receive it again, after longer renewals
+				must.Succeed(t, l.Extend(t.Context(), c.ttl)) // such a node may receive it again, after longer renewals
 				for range 20 {
 					time.Sleep(time.Second)
 					for _, link := range p.links[c.silent:] {
@@ -59,8 +60,8 @@ func TestRenewalContinuesAfterAShortOne(t *testing.T) {
 		var locks []*redlock.Lock
 		for i, key := range []string{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j"} {
 			l := p.NewLock(key, redlock.WithAutoRenew(3*time.Second))
-			must(t, l.TryLock(t.Context()))
-			must(t, l.Extend(t.Context(), time.Duration(1+i%5)*time.Second)) // also shorter than the interval
+			must.Succeed(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.Extend(t.Context(), time.Duration(1+i%5)*time.Second)) // also shorter than the interval
 			locks = append(locks, l)
 		}
 		time.Sleep(90 * time.Second)

@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -24,14 +25,14 @@ func TestLateShortRenewalDoesNotEndTheLeaseEarly(t *testing.T) {
 		}
 		m := manager(t, nodes, redlock.Config{Expiry: 30 * time.Second, OperationTimeout: 2 * time.Second})
 		l := m.NewLock("k", redlock.WithRenewDeadline(20*time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 
 		p.each(func(l *bubble.Link) { l.Delay(bubble.ToServer, 3*time.Second) })
 		extended := make(chan error)
 		go func() { extended <- l.Extend(t.Context(), time.Second) }()
 		time.Sleep(50 * time.Millisecond)
 		p.each(func(l *bubble.Link) { l.Delay(bubble.ToServer, 0) })
-		must(t, <-extended)
+		must.Succeed(t, <-extended)
 		err := l.Extend(t.Context(), time.Hour)
 		if err != nil && !errors.Is(err, redlock.ErrInconclusive) {
 			t.Fatal(err)
@@ -57,10 +58,10 @@ func TestLongRenewalAfterAShortOneExtendsTheLease(t *testing.T) {
 		p := w.instance(t, redlock.Config{})
 		p.links[2].Delay(bubble.ToClient, 5*time.Millisecond)
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		for range 30 {
-			must(t, l.Extend(t.Context(), 2*time.Second))
-			must(t, l.Extend(t.Context(), time.Hour))
+			must.Succeed(t, l.Extend(t.Context(), 2*time.Second))
+			must.Succeed(t, l.Extend(t.Context(), time.Hour))
 			if left := time.Until(l.ValidUntil()); left < 59*time.Minute {
 				t.Fatalf("valid for %v", left)
 			}
@@ -75,7 +76,7 @@ func TestNodeThatWasSilentAtTheAcquisitionGetsTheLease(t *testing.T) {
 		p := w.instance(t, redlock.Config{Expiry: ttl}, func(c *redis.Client) redlock.Node { return c })
 		p.links[2].Silence()
 		l := p.NewLock("k", redlock.WithAutoRenew(ttl/3))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		time.Sleep(500 * time.Millisecond)
 		p.links[2].Mend()
 		time.Sleep(2 * ttl)
@@ -98,8 +99,8 @@ func TestNothingIsHeldAfterClose(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
-		must(t, p.Close())
+		must.Succeed(t, l.TryLock(t.Context()))
+		must.Succeed(t, p.Close())
 		if !l.Held() {
 			t.Error("Close ended the lease")
 		}
@@ -114,7 +115,7 @@ func TestNothingIsHeldAfterClose(t *testing.T) {
 func TestDoReportsNoLossIfOnlyTheReleaseFails(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
-		must(t, p.Do(t.Context(), "k", func(context.Context) error {
+		must.Succeed(t, p.Do(t.Context(), "k", func(context.Context) error {
 			p.each((*bubble.Link).Silence)
 			return nil
 		}))
@@ -128,7 +129,7 @@ func TestDoReportsALossAfterClose(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{Expiry: 3 * time.Second})
 		err := p.Do(t.Context(), "k", func(ctx context.Context) error {
-			must(t, p.Close())
+			must.Succeed(t, p.Close())
 			<-ctx.Done()
 			wantIs(t, context.Cause(ctx), redlock.ErrLockLost)
 			return nil
@@ -142,7 +143,7 @@ func TestInconclusiveExtendIsFollowedByAnAutomaticRenewal(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		l := p.NewLock("k", redlock.WithAutoRenew(10*time.Second), redlock.WithRenewDeadline(20*time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		p.each((*bubble.Link).Silence)
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
@@ -171,10 +172,10 @@ func TestExtendReturnsWhileAShorterOneMayStillArrive(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, w world) {
 				p := w.instance(t, redlock.Config{Expiry: 10 * time.Minute})
 				l := p.NewLock("k", append(c.options, redlock.WithRenewDeadline(5*time.Minute))...)
-				must(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.TryLock(t.Context()))
 				p.each(func(l *bubble.Link) { l.Drop(bubble.ToClient) })
 				time.AfterFunc(time.Second, func() { p.each((*bubble.Link).Mend) })
-				must(t, l.Extend(t.Context(), 30*time.Second))
+				must.Succeed(t, l.Extend(t.Context(), 30*time.Second))
 
 				sent := w.commands()
 				time.Sleep(15 * time.Second)
@@ -200,10 +201,10 @@ func TestUncertainRenewalDoesNotShortenTheValidity(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		l := p.NewLock("k", redlock.WithAutoRenew(10*time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		time.Sleep(time.Second) // until every node has the lease
 		p.links[0].Drop(bubble.ToClient)
-		must(t, l.Extend(t.Context(), 400*time.Millisecond))
+		must.Succeed(t, l.Extend(t.Context(), 400*time.Millisecond))
 		p.links[0].Mend()
 		time.Sleep(5 * time.Second)
 		p.links[2].Silence()
@@ -222,10 +223,10 @@ func TestUncertainRenewalAndAnEmptyNodeShortenTheValidity(t *testing.T) {
 		const ttl = 400 * time.Millisecond
 		p := w.instance(t, redlock.Config{})
 		l := p.NewLock("k", redlock.WithAutoRenew(10*time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		time.Sleep(time.Second) // until every node has the lease
 		p.links[0].Drop(bubble.ToClient)
-		must(t, l.Extend(t.Context(), ttl))
+		must.Succeed(t, l.Extend(t.Context(), ttl))
 		p.links[0].Mend()
 		time.Sleep(5 * time.Second)
 		w[1].Del("k")
@@ -244,10 +245,10 @@ func TestShortenedRenewalIntervalIsKept(t *testing.T) {
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{Expiry: time.Hour})
 		l := p.NewLock("k", redlock.WithAutoRenew(20*time.Minute), redlock.WithRenewDeadline(50*time.Minute))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		p.each(func(l *bubble.Link) { l.Drop(bubble.ToClient) })
 		time.AfterFunc(time.Second, func() { p.each((*bubble.Link).Mend) })
-		must(t, l.Extend(t.Context(), time.Minute))
+		must.Succeed(t, l.Extend(t.Context(), time.Minute))
 		time.Sleep(time.Second)
 		sent := w.commands()
 		time.Sleep(time.Minute)

@@ -12,6 +12,7 @@ import (
 	"github.com/alicebob/miniredis/v2"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -32,11 +33,11 @@ func TestTokensGrowExactly(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				counter := redistest.Key(t)
 				if start > 0 {
-					must(t, c.Set(t.Context(), counter, start, 0).Err())
+					must.Succeed(t, c.Set(t.Context(), counter, start, 0).Err())
 				}
 				for i := uint64(1); i <= 5; i++ {
 					l := m.NewLock(redistest.Key(t), redlock.WithFencingToken(counter))
-					must(t, l.TryLock(t.Context()))
+					must.Succeed(t, l.TryLock(t.Context()))
 					if l.FencingToken() != start+i {
 						t.Fatalf("token %d after %d, want %d", l.FencingToken(), start+i-1, start+i)
 					}
@@ -47,7 +48,7 @@ func TestTokensGrowExactly(t *testing.T) {
 					if last, err := m.LastToken(t.Context(), counter); last != start+i || err != nil {
 						t.Errorf("LastToken says %d, %v", last, err)
 					}
-					must(t, l.Extend(t.Context(), time.Minute))
+					must.Succeed(t, l.Extend(t.Context(), time.Minute))
 					mustRelease(t, l)
 					if l.FencingToken() != start+i {
 						t.Errorf("after the release the token is %d", l.FencingToken())
@@ -66,9 +67,9 @@ func TestNoTokenFollowsTheHighestOne(t *testing.T) {
 	onBoth(t, func(t *testing.T, c *redis.Client) {
 		m := manager(t, []redlock.Node{c}, redlock.Config{RetryDelay: time.Minute})
 		counter := redistest.Key(t)
-		must(t, c.Set(t.Context(), counter, uint64(math.MaxInt64-1), 0).Err())
+		must.Succeed(t, c.Set(t.Context(), counter, uint64(math.MaxInt64-1), 0).Err())
 		l := m.NewLock(redistest.Key(t), redlock.WithFencingToken(counter))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		if l.FencingToken() != math.MaxInt64 {
 			t.Errorf("token %d", l.FencingToken())
 		}
@@ -86,13 +87,13 @@ func TestBadCounterIsRefused(t *testing.T) {
 		} {
 			t.Run("counter "+bad, func(t *testing.T) {
 				counter := redistest.Key(t)
-				must(t, c.Set(t.Context(), counter, bad, 0).Err())
+				must.Succeed(t, c.Set(t.Context(), counter, bad, 0).Err())
 				wantRefused(t, c, m.NewLock(redistest.Key(t), redlock.WithFencingToken(counter)), counter, bad)
 			})
 		}
 		t.Run("list", func(t *testing.T) {
 			counter := redistest.Key(t)
-			must(t, c.RPush(t.Context(), counter, "x").Err())
+			must.Succeed(t, c.RPush(t.Context(), counter, "x").Err())
 			l := m.NewLock(redistest.Key(t), redlock.WithFencingToken(counter))
 			if err := l.TryLock(t.Context()); err == nil || !strings.Contains(err.Error(), "WRONGTYPE") {
 				t.Errorf("error is %v", err)
@@ -137,15 +138,15 @@ func TestFenceFloorIsExceeded(t *testing.T) {
 			redlock.WithFenceFloor(func(context.Context) (uint64, error) { return floor, nil }))
 		for _, step := range []struct{ floor, want uint64 }{{0, 1}, {0, 2}, {100, 101}, {50, 102}, {1<<53 + 1, 1<<53 + 2}, {1<<60 + 7, 1<<60 + 8}} {
 			floor = step.floor
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			if l.FencingToken() != step.want {
 				t.Errorf("with floor %d the token is %d, want %d", floor, l.FencingToken(), step.want)
 			}
 			mustRelease(t, l)
 		}
 		// When a counter was lost, no token repeats.
-		must(t, c.Del(t.Context(), counter).Err())
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, c.Del(t.Context(), counter).Err())
+		must.Succeed(t, l.TryLock(t.Context()))
 		if l.FencingToken() != 1<<60+9 {
 			t.Errorf("token %d", l.FencingToken())
 		}
@@ -212,7 +213,7 @@ func TestTokenNeverRepeatsAfterALostReply(t *testing.T) {
 			s.proxies[0].CutOnReply(key + ":released")
 		}
 		// when the lease is acquired, at the second attempt or the first,
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		// then the token is higher than all before.
 		if l.FencingToken() <= last {
 			t.Fatalf("token %d after %d", l.FencingToken(), last)
@@ -228,7 +229,7 @@ func TestLostReplyOfTheScriptIsNotContention(t *testing.T) {
 	s := newSite(t, 1)
 	m := s.manager(t, redlock.Config{}, func(o *redis.Options) { o.MaxRetries = 3 })
 	key, counter := redistest.Key(t), redistest.Key(t)
-	must(t, m.Do(t.Context(), key, func(context.Context) error { return nil }, redlock.WithFencingToken(counter))) // the script is known
+	must.Succeed(t, m.Do(t.Context(), key, func(context.Context) error { return nil }, redlock.WithFencingToken(counter))) // the script is known
 	s.proxies[0].CutOnReply(counter)
 	l := m.NewLock(key, redlock.WithFencingToken(counter), redlock.WithAttempts(1))
 	err := l.TryLock(t.Context())
@@ -237,7 +238,7 @@ func TestLostReplyOfTheScriptIsNotContention(t *testing.T) {
 		t.Errorf("error is %q", err)
 	}
 	s.wantFree(t, key, time.Second)
-	must(t, l.TryLock(t.Context()))
+	must.Succeed(t, l.TryLock(t.Context()))
 	if l.FencingToken() < 3 {
 		t.Errorf("token %d was issued before", l.FencingToken())
 	}
@@ -255,7 +256,7 @@ func TestSlowFenceFloorIsEnded(t *testing.T) {
 			})).Lock(context.Background())
 		})
 		time.Sleep(time.Second)
-		got := wait(t, p.NewLock("k", redlock.WithFencingToken("f")))
+		got := startWaiter(t, p.NewLock("k", redlock.WithFencingToken("f")))
 		if err := <-slow; errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "no result within 10s") {
 			t.Errorf("the error is: %v", err)
 		}

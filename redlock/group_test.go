@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -17,7 +19,7 @@ const membersTTL = 15 * time.Second
 func announce(t *testing.T, s *redlock.Membership, metadata string) string {
 	t.Helper()
 	members, err := s.Announce(t.Context(), metadata, membersTTL, false)
-	must(t, err)
+	must.Succeed(t, err)
 	var all []string
 	for _, m := range members {
 		all = append(all, m.Metadata)
@@ -98,8 +100,8 @@ func TestAlertWakesWatchersOfTheGroup(t *testing.T) {
 			{"an alert", func() error { _, err := s.Announce(t.Context(), "", membersTTL, true); return err }, true},
 		} {
 			begin := time.Now()
-			must(t, test.act())
-			must(t, watch.Wait(t.Context(), time.Minute))
+			must.Succeed(t, test.act())
+			must.Succeed(t, watch.Wait(t.Context(), time.Minute))
 			if woken := time.Since(begin) < time.Second; woken != test.want {
 				t.Errorf("%s wakes: %v, want %v", test.name, woken, test.want)
 			}
@@ -142,11 +144,11 @@ func TestBadAnnouncementsAreRefusedByName(t *testing.T) {
 		}
 	}
 	key := redistest.Key(t)
-	must(t, s.servers[0].Client().Set(t.Context(), key, "text", 0).Err())
+	must.Succeed(t, s.servers[0].Client().Set(t.Context(), key, "text", 0).Err())
 	if _, err := m.NewMembership(key).Announce(t.Context(), "", time.Second, false); err == nil || !strings.Contains(err.Error(), "WRONGTYPE") {
 		t.Errorf("the error for a key of another type is %v", err)
 	}
-	must(t, m.Close())
+	must.Succeed(t, m.Close())
 	_, err := m.NewMembership("g").Announce(context.Background(), "", time.Second, false)
 	wantIs(t, err, redlock.ErrClosed)
 }
@@ -162,7 +164,7 @@ func TestGroupOnRealServers(t *testing.T) {
 		}
 		time.Sleep(10 * time.Millisecond)
 		_, err := a.Announce(t.Context(), "a", time.Millisecond, false)
-		must(t, err)
-		eventually(t, time.Second, "a member whose TTL has ended is gone", func() bool { return announce(t, b, "b") == "b" })
+		must.Succeed(t, err)
+		wait.Within(t, 5*time.Second, "a member whose TTL has ended is gone", func() bool { return announce(t, b, "b") == "b" })
 	})
 }

@@ -9,7 +9,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -20,7 +22,7 @@ const guardUnit = time.Second
 func (s *site) awaitUptime(t testing.TB, ttl time.Duration) {
 	t.Helper()
 	for _, srv := range s.servers {
-		eventually(t, ttl+10*time.Second, "the server has been up for long enough", func() bool {
+		wait.For(t, "the server has been up for long enough", func() bool {
 			info := srv.Client().InfoMap(t.Context(), "server").Item("Server", "uptime_in_seconds")
 			up, err := time.ParseDuration(info + "s")
 			return err == nil && up >= ttl+guardUnit
@@ -51,13 +53,13 @@ func testRestartGuard(t *testing.T, opts []redlock.LockOption) {
 	s.awaitUptime(t, ttl)
 
 	// Given a lease on the servers 0 and 1,
-	must(t, careful.TryLock(t.Context()))
+	must.Succeed(t, careful.TryLock(t.Context()))
 	mustRelease(t, careful)
 	unreachable := redistest.NewProxy(t, s.servers[2].Addr())
 	nodes := append(s.clients(t)[:2], dial(t, unreachable.Addr()))
 	unreachable.Refuse()
 	holder := manager(t, nodes, cfg).NewLock("k", opts...)
-	must(t, holder.TryLock(t.Context()))
+	must.Succeed(t, holder.TryLock(t.Context()))
 	acquired := time.Now()
 	if s.at(t, 2, "k") != "" {
 		t.Fatal("the lease is on server 2 as well")
@@ -67,7 +69,7 @@ func testRestartGuard(t *testing.T, opts []redlock.LockOption) {
 	s.servers[1].RestartEmpty()
 
 	// then without the guard there are two holders,
-	must(t, careless.TryLock(t.Context()))
+	must.Succeed(t, careless.TryLock(t.Context()))
 	if !holder.Held() || !careless.Held() {
 		t.Fatalf("held by the first: %v, by the second: %v; the test was too slow (%v) or shows nothing", holder.Held(), careless.Held(), time.Since(acquired))
 	}
@@ -84,11 +86,11 @@ func testRestartGuard(t *testing.T, opts []redlock.LockOption) {
 	if !holder.Held() {
 		t.Fatalf("after %v the first is not held any more: the test was too slow", time.Since(acquired))
 	}
-	eventually(t, time.Second, "what was granted is undone", func() bool { return s.at(t, 1, "k") == "" && s.at(t, 2, "k") == "" })
+	wait.For(t, "what was granted is undone", func() bool { return s.at(t, 1, "k") == "" && s.at(t, 2, "k") == "" })
 
 	// and server 1 counts again when the forgotten lease has expired.
 	s.proxies[0].Refuse()
-	eventually(t, ttl+5*time.Second, "the server counts again", func() bool { return careful.TryLock(t.Context()) == nil })
+	wait.For(t, "the server counts again", func() bool { return careful.TryLock(t.Context()) == nil })
 	if up := time.Since(acquired); up < ttl || holder.Held() {
 		t.Errorf("after %v a lease of %v was granted again; held by the first: %v", up, ttl, holder.Held())
 	}
@@ -103,11 +105,12 @@ func TestRestartedNodeMayHaveTheLease(t *testing.T) {
 	s.awaitUptime(t, ttl)
 	s.servers[1].RestartEmpty()
 	l := m.NewLock("k", redlock.WithQuorumFencing("fence"), redlock.WithFenceFloor(func(context.Context) (uint64, error) { return 7, nil }))
-	must(t, l.TryLock(t.Context()))
-	eventually(t, ttl/2, "the lease and its token are there", func() bool {
+	must.Succeed(t, l.TryLock(t.Context()))
+	wait.For(t, "the lease and its token are there", func() bool {
 		return s.at(t, 1, "fence") == "8" && s.at(t, 1, "k") == s.at(t, 0, "k")
 	})
-	must(t, l.Extend(t.Context(), ttl)) // no question is asked any more
+
+	must.Succeed(t, l.Extend(t.Context(), ttl)) // no question is asked any more
 	mustRelease(t, l)
 	s.wantFree(t, "k", time.Second)
 }
@@ -128,13 +131,13 @@ func TestGuardedLockWaitsForARestartedServer(t *testing.T) {
 		released := s.servers[0].Client().Subscribe(t.Context(), "k:released")
 		defer released.Close()
 		_, err := released.Receive(t.Context())
-		must(t, err)
+		must.Succeed(t, err)
 		messages := released.Channel()
 
 		l := s.manager(t, redlock.Config{Expiry: ttl, OperationTimeout: ttl, RestartGuard: true}).NewLock("k")
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
-		must(t, l.Lock(ctx))
+		must.Succeed(t, l.Lock(ctx))
 		if d := time.Since(started); d < ttl {
 			t.Errorf("granted after %v", d)
 		}
@@ -169,7 +172,7 @@ func TestGuardReadsTheUptimeOfEveryKindOfNode(t *testing.T) {
 	s := newSite(t, 1)
 	srv := s.servers[0]
 	s.awaitUptime(t, ttl)
-	must(t, srv.Client().ACLSetUser(t.Context(), "elector", "on", ">secret", "~*", "&*", "+@all", "-info").Err())
+	must.Succeed(t, srv.Client().ACLSetUser(t.Context(), "elector", "on", ">secret", "~*", "&*", "+@all", "-info").Err())
 	ring := redis.NewRing(&redis.RingOptions{Addrs: map[string]string{"a": srv.Addr()}})
 	defer ring.Close()
 	client := dial(t, srv.Addr())

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -12,7 +13,7 @@ func TestRollingRestartCostsNoLease(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{Expiry: 15 * time.Second})
 		l, _ := delayed(p.Manager, redlock.WithAutoRenew(2*time.Second), redlock.WithRenewDeadline(10*time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		time.Sleep(time.Second)
 		for _, link := range p.links {
 			link.Cut()
@@ -31,7 +32,7 @@ func TestLeaseThatNoNodeConfirmsIsNotHealed(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		l := p.NewLock("k", redlock.WithAutoRenew(2*time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		time.Sleep(time.Second)
 		w.del("k")
 		p.links[1].Cut()

@@ -15,7 +15,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -93,7 +95,7 @@ func (w world) holding(key string) (n int) {
 func (w world) raiseCounter(t *testing.T, counter string) {
 	t.Helper()
 	for _, s := range w {
-		must(t, s.Set(counter, "1"))
+		must.Succeed(t, s.Set(counter, "1"))
 	}
 }
 
@@ -158,7 +160,7 @@ func dial(t testing.TB, addr string, change ...func(*redis.Options)) *redis.Clie
 	}
 	c := redis.NewClient(o)
 	t.Cleanup(func() { _ = c.Close() })
-	eventually(t, 5*time.Second, "the server answers", func() bool { return c.Ping(context.Background()).Err() == nil })
+	wait.For(t, "the server answers", func() bool { return c.Ping(context.Background()).Err() == nil })
 	return c
 }
 
@@ -182,7 +184,7 @@ func (s *site) at(t testing.TB, i int, key string) string {
 func (s *site) awaitOnAll(t testing.TB, key string) string {
 	t.Helper()
 	for i := range s.servers {
-		eventually(t, 10*time.Second, "the lease is on every server", func() bool { return s.at(t, i, key) != "" })
+		wait.For(t, "the lease is on every server", func() bool { return s.at(t, i, key) != "" })
 	}
 	return s.at(t, 0, key)
 }
@@ -190,7 +192,7 @@ func (s *site) awaitOnAll(t testing.TB, key string) string {
 // wantCuts fails the test unless every CutOnReply has been applied.
 func (s *site) wantCuts(t testing.TB) {
 	t.Helper()
-	eventually(t, 5*time.Second, "every proxy has lost its reply", func() bool {
+	wait.For(t, "every proxy has lost its reply", func() bool {
 		return !slices.ContainsFunc(s.proxies, (*redistest.Proxy).WillCut)
 	})
 }
@@ -212,34 +214,6 @@ func (s *site) wantFree(t testing.TB, key string, within time.Duration) {
 	}
 }
 
-func eventually(t testing.TB, within time.Duration, what string, ok func() bool) {
-	t.Helper()
-	for begin := time.Now(); ; time.Sleep(pauseAfter(time.Since(begin))) {
-		late := time.Since(begin) > within // before the look, which a busy machine can interrupt for long
-		if ok() {
-			return
-		}
-		if late {
-			t.Fatalf("after %v it is not so that %s", within, what)
-		}
-	}
-}
-
-// pauseAfter returns the time between two looks. A wait of many seconds should not send thousands of commands.
-func pauseAfter(waited time.Duration) time.Duration {
-	if waited < time.Second {
-		return 2 * time.Millisecond
-	}
-	return 20 * time.Millisecond
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // mustRelease releases a lease, and fails the test unless a majority has confirmed. On a busy machine another node may answer
 // late: Unlock then returns an error that names it, and continues in the background.
 func mustRelease(t testing.TB, l *redlock.Lock) {
@@ -252,7 +226,7 @@ func mustReleaseUnder(ctx context.Context, t testing.TB, l *redlock.Lock) {
 	err := l.Unlock(ctx)
 	var q *redlock.QuorumError
 	if !errors.As(err, &q) || q.Unwrap() != nil {
-		must(t, err)
+		must.Succeed(t, err)
 		return
 	}
 	for _, e := range q.NodeErrors {

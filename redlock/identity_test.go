@@ -10,7 +10,9 @@ import (
 	"github.com/go-logr/logr/funcr"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -66,12 +68,13 @@ func TestFailoverIsNoticedWhereScriptsMayNotCallInfo(t *testing.T) {
 			follow(t, s[1], s[0])
 			first := contender(s[0])
 			for range 2 { // without a failover nothing is delayed
-				must(t, first.TryLock(t.Context()))
-				must(t, first.Unlock(t.Context()))
+				must.Succeed(t, first.TryLock(t.Context()))
+				must.Succeed(t, first.Unlock(t.Context()))
 			}
-			eventually(t, 10*time.Second, "the replica has the second release", func() bool {
+			wait.For(t, "the replica has the second release", func() bool {
 				return strings.HasPrefix(s[1].Client().Get(t.Context(), "k:term").Val(), "closed:2:")
 			})
+
 			promote := func() { _ = s[1].Client().ReplicaOf(context.Background(), "NO", "ONE") }
 			newcomer := contender(s[1])
 			if when == "before the acquisition" {
@@ -80,7 +83,7 @@ func TestFailoverIsNoticedWhereScriptsMayNotCallInfo(t *testing.T) {
 				afterInfo.Store(&promote)
 				wantIs(t, newcomer.TryLock(t.Context()), redlock.ErrNotAcquired)
 			}
-			eventually(t, 10*time.Second, "the lock delay has begun", func() bool {
+			wait.For(t, "the lock delay has begun", func() bool {
 				err := newcomer.TryLock(t.Context())
 				if err == nil {
 					t.Fatal("the new primary has granted the lease at once")
@@ -95,19 +98,20 @@ func TestFirstReplicaIsNoLossOfData(t *testing.T) {
 	t.Parallel()
 	s := redistest.StartN(t, 2, redistest.WithArgs("--repl-diskless-sync-delay", "0"))
 	l, _ := delayed(manager(t, []redlock.Node{dial(t, s[0].Addr())}, redlock.Config{OperationTimeout: 5 * time.Second}))
-	must(t, l.TryLock(t.Context()))
-	must(t, l.Unlock(t.Context()))
+	must.Succeed(t, l.TryLock(t.Context()))
+	must.Succeed(t, l.Unlock(t.Context()))
 	follow(t, s[1], s[0])
-	must(t, l.TryLock(t.Context()))
-	must(t, l.Unlock(t.Context()))
+	must.Succeed(t, l.TryLock(t.Context()))
+	must.Succeed(t, l.Unlock(t.Context()))
 
 	// The same process may have lost writes while it was a replica.
-	eventually(t, 30*time.Second, "the replica has the release", func() bool {
+	wait.For(t, "the replica has the release", func() bool {
 		return strings.HasPrefix(s[1].Client().Get(t.Context(), "k:term").Val(), "closed:2:")
 	})
-	must(t, s[1].Client().ReplicaOf(t.Context(), "NO", "ONE").Err())
+
+	must.Succeed(t, s[1].Client().ReplicaOf(t.Context(), "NO", "ONE").Err())
 	follow(t, s[0], s[1])
-	must(t, s[0].Client().ReplicaOf(t.Context(), "NO", "ONE").Err())
+	must.Succeed(t, s[0].Client().ReplicaOf(t.Context(), "NO", "ONE").Err())
 	if err := l.TryLock(t.Context()); redlock.DelayOf(err) == 0 {
 		t.Errorf("after a failover and back the error is %v", err)
 	}
@@ -136,9 +140,9 @@ func TestRedisWithoutPersistenceIsLoggedOnce(t *testing.T) {
 			for range 3 {
 				_, witness := delayed(m)
 				_, _, err := witness.Holder(t.Context(), time.Second)
-				must(t, err)
+				must.Succeed(t, err)
 			}
-			must(t, m.Close()) // it waits for the question and the log
+			must.Succeed(t, m.Close()) // it waits for the question and the log
 			if lines.Load() != c.want {
 				t.Errorf("%d lines name the setting, want %d", lines.Load(), c.want)
 			}

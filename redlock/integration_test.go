@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -37,16 +38,16 @@ func TestIntegration(t *testing.T) {
 		RetryDelay:       20 * time.Millisecond,
 		OperationTimeout: 2 * time.Second,
 	})
-	must(t, err)
+	must.Succeed(t, err)
 	defer manager.Close()
 
 	ctx, id := t.Context(), "{"+redistest.Key(t)+"}"
 	lock := manager.NewLock(id+":lock", redlock.WithAutoRenew(500*time.Millisecond), redlock.WithFencingToken(id+":fence"))
 	var acc account
 	for range 3 {
-		must(t, lock.TryLock(ctx))
-		must(t, acc.deposit(1, lock.FencingToken()))
-		must(t, lock.Extend(ctx, 5*time.Second))
+		must.Succeed(t, lock.TryLock(ctx))
+		must.Succeed(t, acc.deposit(1, lock.FencingToken()))
+		must.Succeed(t, lock.Extend(ctx, 5*time.Second))
 		select {
 		case <-lock.Lost():
 			t.Fatal(redlock.ErrLockLost)
@@ -75,13 +76,13 @@ func TestIntegrationRedlock(t *testing.T) {
 		DriftFactor:      0.01,
 		OperationTimeout: 2 * time.Second,
 	})
-	must(t, err)
+	must.Succeed(t, err)
 	defer manager.Close()
 
 	key := redistest.Key(t)
 	lock := manager.NewLock(key, redlock.WithAutoRenew(500*time.Millisecond))
-	must(t, lock.TryLock(t.Context()))
-	must(t, lock.Extend(t.Context(), 5*time.Second))
+	must.Succeed(t, lock.TryLock(t.Context()))
+	must.Succeed(t, lock.Extend(t.Context(), 5*time.Second))
 	mustRelease(t, lock)
 	wantIs(t, manager.NewLock(key, redlock.WithFencingToken("f")).TryLock(t.Context()), redlock.ErrFencingUnsupported)
 	contend(t, manager, key, nodes[0].(*redis.Client))
@@ -110,7 +111,7 @@ func contend(t *testing.T, m *redlock.Manager, key string, rdb *redis.Client) {
 		})
 	}
 	for range cap(done) {
-		must(t, <-done)
+		must.Succeed(t, <-done)
 	}
 	if n := rdb.Get(ctx, count).Val(); n != "50" {
 		t.Errorf("ten times five is %s", n)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -17,7 +18,7 @@ func TestLateGrantGetsTheToken(t *testing.T) {
 			p := w.instance(t, redlock.Config{Expiry: 2 * time.Second})
 			p.links[2].Delay(bubble.Both, delay)
 			l := p.NewLock("k", redlock.WithQuorumFencing("f"), redlock.WithAutoRenew(300*time.Millisecond))
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			time.Sleep(3 * time.Second)
 			for i, s := range w {
 				if got, _ := s.Get("f"); got != "2" {
@@ -38,7 +39,7 @@ func TestNodeThatGotTheLeaseLateIsNotGivenItAgain(t *testing.T) {
 		late := p.links[2]
 		late.Delay(bubble.ToServer, 100*time.Millisecond)
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
 		late.Delay(bubble.ToServer, 0)
 		for _, link := range p.links[:2] {
@@ -51,7 +52,7 @@ func TestNodeThatGotTheLeaseLateIsNotGivenItAgain(t *testing.T) {
 			t.Fatal("the SET has not arrived: this test proves nothing")
 		}
 		late.Delay(bubble.ToServer, 100*time.Millisecond)
-		must(t, <-renewed)
+		must.Succeed(t, <-renewed)
 		synctest.Wait()
 		p.each(func(link *bubble.Link) { link.Delay(bubble.Both, 0) })
 		mustRelease(t, l)
@@ -68,7 +69,7 @@ func TestReadOverABrokenConnection(t *testing.T) {
 		if len(w) > 1 {
 			l = p.NewLock("k", redlock.WithQuorumFencing("f"))
 		}
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		time.Sleep(time.Second)
 		for range 3 {
 			p.each((*bubble.Link).Break)

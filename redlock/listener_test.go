@@ -11,7 +11,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -21,12 +23,12 @@ func TestAnswerToAnEarlierSubscribe(t *testing.T) {
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
 		us, them := w.instance(t, redlock.Config{}), w.instance(t, redlock.Config{})
 		link := us.links[0]
-		must(t, us.NewLock("warm").TryLock(t.Context()))
+		must.Succeed(t, us.NewLock("warm").TryLock(t.Context()))
 		another := us.Watch("another") // keeps the connection
 		defer another.Close()
 		time.Sleep(10 * time.Millisecond)
 		holder := them.NewLock("k")
-		must(t, holder.TryLock(t.Context()))
+		must.Succeed(t, holder.TryLock(t.Context()))
 
 		link.Delay(bubble.ToClient, 100*time.Millisecond)
 		first := us.Watch("k")
@@ -44,7 +46,7 @@ func TestAnswerToAnEarlierSubscribe(t *testing.T) {
 		time.Sleep(200 * time.Millisecond) // the first answer has come
 		released := time.Now()
 		mustRelease(t, holder)
-		must(t, <-acquired)
+		must.Succeed(t, <-acquired)
 		if d := time.Since(released); d > time.Second {
 			t.Errorf("acquired %v after the release", d)
 		}
@@ -66,7 +68,7 @@ func TestSubscriptionIsBackAsSoonAsTheNodeAnswers(t *testing.T) {
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		l := w.instance(t, redlock.Config{}).NewLock("k", redlock.WithAutoRenew(2*time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		watch := p.Watch("k")
 		defer watch.Close()
 		watch.Poll = time.Hour
@@ -77,12 +79,12 @@ func TestSubscriptionIsBackAsSoonAsTheNodeAnswers(t *testing.T) {
 		time.Sleep(30 * time.Minute)
 		p.each((*bubble.Link).Mend)
 		_, err := p.TTL(t.Context(), "k")
-		must(t, err)
+		must.Succeed(t, err)
 		time.Sleep(100 * time.Millisecond)
-		must(t, watch.Wait(t.Context(), time.Hour)) // a release may have been missed
+		must.Succeed(t, watch.Wait(t.Context(), time.Hour)) // a release may have been missed
 		released := time.Now()
 		mustRelease(t, l)
-		must(t, watch.Wait(t.Context(), time.Hour))
+		must.Succeed(t, watch.Wait(t.Context(), time.Hour))
 		if d := time.Since(released); d > 100*time.Millisecond {
 			t.Errorf("the release was noticed after %v", d)
 		}
@@ -96,14 +98,14 @@ func TestSubscribeToABusyServer(t *testing.T) {
 	another := m.Watch("another") // the connection is there
 	defer another.Close()
 	admin := s.Client()
-	eventually(t, 5*time.Second, "the other channel is joined", func() bool { return len(admin.PubSubChannels(t.Context(), "*").Val()) == 1 })
+	wait.For(t, "the other channel is joined", func() bool { return len(admin.PubSubChannels(t.Context(), "*").Val()) == 1 })
 	async(t, func() { _ = admin.Eval(t.Context(), "while true do end", nil).Err() })
-	eventually(t, 5*time.Second, "a script is running", func() bool { return redis.HasErrorPrefix(dialNow(t, s.Addr()).Ping(t.Context()).Err(), "BUSY") })
+	wait.For(t, "a script is running", func() bool { return redis.HasErrorPrefix(dialNow(t, s.Addr()).Ping(t.Context()).Err(), "BUSY") })
 	w := m.Watch("k")
 	defer w.Close()
 	time.Sleep(100 * time.Millisecond)
-	must(t, dialNow(t, s.Addr()).ScriptKill(t.Context()).Err())
-	eventually(t, 5*time.Second, "the channel is joined", func() bool { return len(admin.PubSubChannels(t.Context(), "*").Val()) == 2 })
+	must.Succeed(t, dialNow(t, s.Addr()).ScriptKill(t.Context()).Err())
+	wait.For(t, "the channel is joined", func() bool { return len(admin.PubSubChannels(t.Context(), "*").Val()) == 2 })
 }
 
 // dialNow returns a client of a server that may not answer.
@@ -130,7 +132,7 @@ func TestSubscriptionFollowsTheCommands(t *testing.T) {
 		watch := m.Watch("k")
 		defer watch.Close()
 		l := m.NewLock("other", redlock.WithAutoRenew(time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
 		channel := "k:released"
 		if w[0].PubSubNumSub(channel)[channel] != 1 {
@@ -154,7 +156,7 @@ func TestSubscriptionOfAnIdleManagerFollowsTheSentinels(t *testing.T) {
 	t.Cleanup(func() { _ = c.Close() })
 	m := manager(t, []redlock.Node{c}, redlock.Config{})
 	l := m.NewLock("k")
-	must(t, l.TryLock(t.Context()))
+	must.Succeed(t, l.TryLock(t.Context()))
 	mustRelease(t, l) // the end of a lease would send a command
 	watch := m.Watch("k")
 	defer watch.Close()
@@ -165,7 +167,7 @@ func TestSubscriptionOfAnIdleManagerFollowsTheSentinels(t *testing.T) {
 		}
 	}
 	primary, replica := d.Primary(), d.Replica()
-	eventually(t, 30*time.Second, "the primary has the subscription", subscribedTo(primary))
+	wait.For(t, "the primary has the subscription", subscribedTo(primary))
 	primary.Stop()
-	eventually(t, time.Minute, "the new primary has the subscription", subscribedTo(replica)) // probes are two minutes apart
+	wait.For(t, "the new primary has the subscription", subscribedTo(replica)) // probes are two minutes apart
 }

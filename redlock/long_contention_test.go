@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -24,7 +25,7 @@ func TestShortOutageDoesNotLoseTheLease(t *testing.T) {
 					// Given a lease of ten seconds that is renewed every second,
 					p := w.instance(t, redlock.Config{Expiry: 10 * time.Second})
 					l := p.NewLock("k", redlock.WithAutoRenew(time.Second))
-					must(t, l.TryLock(t.Context()))
+					must.Succeed(t, l.TryLock(t.Context()))
 					synctest.Wait() // until it stands on the last server
 					value, _ := w[0].Get("k")
 					time.Sleep(4600 * time.Millisecond)
@@ -58,8 +59,8 @@ func TestReleaseAtAnyMomentWakesTheWaiter(t *testing.T) {
 			key := fmt.Sprint("k", after)
 			holder, instance := w.instance(t, redlock.Config{}).NewLock(key), w.instance(t, redlock.Config{})
 			instance.each(func(l *bubble.Link) { l.Delay(bubble.Both, way) })
-			must(t, holder.TryLock(t.Context()))
-			got := wait(t, instance.NewLock(key))
+			must.Succeed(t, holder.TryLock(t.Context()))
+			got := startWaiter(t, instance.NewLock(key))
 			time.Sleep(after)
 			released := time.Now()
 			mustRelease(t, holder)
@@ -133,7 +134,7 @@ func TestSilentPrimaryDelaysNoReleaseOnAnother(t *testing.T) {
 		p := &instance{Manager: manager(t, []redlock.Node{c}, redlock.Config{Attempts: 1}), links: links}
 		on := w.locksByPrimary(t, p, 400)
 		l := on[1][0]
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		links[0].Silence()
 		for _, other := range on[0] {
 			async(t, func() { _ = other.TryLock(t.Context()) })
@@ -159,7 +160,7 @@ func TestWaitersThatCollideTryAgainSoon(t *testing.T) {
 		holder := w.instance(t, redlock.Config{}).NewLock("k", redlock.WithAutoRenew(10*time.Second))
 		contenders := w.splitContenders(t)
 		for range 20 {
-			must(t, holder.Lock(t.Context()))
+			must.Succeed(t, holder.Lock(t.Context()))
 			ctx, cancel := context.WithCancel(t.Context())
 			acquired := make(chan *redlock.Lock, len(w))
 			for _, l := range contenders {

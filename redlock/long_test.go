@@ -16,6 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -153,15 +154,15 @@ func TestManyWaitersForOneKey(t *testing.T) {
 		p := w.instance(t, redlock.Config{Expiry: 3 * time.Second})
 		p.each(func(l *bubble.Link) { l.Delay(bubble.Both, time.Millisecond) })
 		renewed := p.NewLock("renewed", redlock.WithAutoRenew(time.Second))
-		must(t, renewed.TryLock(t.Context()))
+		must.Succeed(t, renewed.TryLock(t.Context()))
 		holder := p.NewLock("k", redlock.WithAutoRenew(time.Second))
-		must(t, holder.TryLock(t.Context()))
+		must.Succeed(t, holder.TryLock(t.Context()))
 
 		acquired := make(chan *redlock.Lock)
 		for range crowd {
 			async(t, func() {
 				l := p.NewLock("k")
-				must(t, l.Lock(t.Context()))
+				must.Succeed(t, l.Lock(t.Context()))
 				acquired <- l
 			})
 		}
@@ -171,7 +172,7 @@ func TestManyWaitersForOneKey(t *testing.T) {
 		}
 		other := p.NewLock("other")
 		begin := time.Now()
-		must(t, other.Lock(t.Context()))
+		must.Succeed(t, other.Lock(t.Context()))
 		mustRelease(t, other)
 		if d := time.Since(begin); d > 100*time.Millisecond {
 			t.Errorf("another key took %v", d)
@@ -207,7 +208,7 @@ func TestSubscriptionsThatEndAtOnceBecomeRare(t *testing.T) {
 					return subscribedElsewhere{c, subscriptions}
 				})
 				holder, l := p.NewLock("k", redlock.WithAutoRenew(2*time.Second)), p.NewLock("k")
-				must(t, holder.TryLock(t.Context()))
+				must.Succeed(t, holder.TryLock(t.Context()))
 				acquired := make(chan error, 1)
 				async(t, func() { acquired <- l.Lock(t.Context()) })
 				const long = 30 * time.Minute
@@ -217,7 +218,7 @@ func TestSubscriptionsThatEndAtOnceBecomeRare(t *testing.T) {
 				}
 				released := time.Now()
 				mustRelease(t, holder)
-				must(t, <-acquired)
+				must.Succeed(t, <-acquired)
 				if d := time.Since(released); d > time.Second {
 					t.Errorf("acquired %v after the release", d)
 				}

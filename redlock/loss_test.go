@@ -10,6 +10,7 @@ import (
 	"github.com/go-logr/logr"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -20,7 +21,7 @@ func TestLongerExtendDoesNotOutlastTheLockDelay(t *testing.T) {
 		b, _ := delayed(w.instance(t, cfg).Manager)
 		wantLockAfter(t, a, 0)
 		wantIs(t, b.TryLock(t.Context()), redlock.ErrNotAcquired)
-		must(t, a.Extend(t.Context(), 20*time.Second))
+		must.Succeed(t, a.Extend(t.Context(), 20*time.Second))
 		synctest.Wait()
 		for _, s := range w {
 			s.FlushAll()
@@ -34,8 +35,8 @@ func TestLongerExtendDoesNotOutlastTheLockDelay(t *testing.T) {
 func TestLongerExtendDoesNotOutlastTheRestartGuard(t *testing.T) {
 	const ttl = time.Second
 	l := newSite(t, 1).manager(t, redlock.Config{Expiry: ttl, OperationTimeout: ttl, RestartGuard: true}).NewLock("k")
-	must(t, l.Lock(t.Context()))
-	must(t, l.Extend(t.Context(), time.Minute))
+	must.Succeed(t, l.Lock(t.Context()))
+	must.Succeed(t, l.Extend(t.Context(), time.Minute))
 	if left := time.Until(l.ValidUntil()); left > ttl {
 		t.Errorf("the lease is valid for %v, and a restarted node counts after %v", left, ttl)
 	}
@@ -74,10 +75,10 @@ func TestAnotherKeyOfTheWrongTypeIsNoLoss(t *testing.T) {
 	s := newSite(t, 1)
 	admin := s.servers[0].Client()
 	l := s.manager(t, redlock.Config{OperationTimeout: 5 * time.Second}).NewLock("k", redlock.WithQuorumFencing("counter"))
-	must(t, l.TryLock(t.Context()))
+	must.Succeed(t, l.TryLock(t.Context()))
 	for name, key := range map[string]string{"Store": "value", "Supersede": "counter"} {
-		must(t, admin.Del(t.Context(), key).Err())
-		must(t, admin.HSet(t.Context(), key, "a", "b").Err())
+		must.Succeed(t, admin.Del(t.Context(), key).Err())
+		must.Succeed(t, admin.HSet(t.Context(), key, "a", "b").Err())
 		if err := holderCalls[name](t.Context(), l); err == nil || errors.Is(err, redlock.ErrLockLost) || !l.Held() {
 			t.Errorf("%s returns %v; held: %v", name, err, l.Held())
 		}
@@ -90,13 +91,13 @@ func TestRequestedReleaseFailsNoCall(t *testing.T) {
 		a, _ := delayed(m)
 		b, _ := delayed(m)
 		wantLockAfter(t, a, 0)
-		must(t, m.RequestRelease(t.Context(), "k"))
+		must.Succeed(t, m.RequestRelease(t.Context(), "k"))
 		for name, call := range holderCalls {
 			if err := call(t.Context(), a); err != nil {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
-		must(t, a.UnlockAfter(t.Context(), 5*time.Second))
+		must.Succeed(t, a.UnlockAfter(t.Context(), 5*time.Second))
 		wantLockAfter(t, b, 5*time.Second)
 	})
 }
@@ -116,11 +117,11 @@ func TestLoadPrefersAnEmptyValueToAnOlderOne(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		ctx, p := t.Context(), w.instance(t, redlock.Config{})
 		l := p.NewLock("k", redlock.WithQuorumFencing("counter"))
-		must(t, l.Lock(ctx))
-		must(t, l.Store(ctx, "value", "older", 0))
+		must.Succeed(t, l.Lock(ctx))
+		must.Succeed(t, l.Store(ctx, "value", "older", 0))
 		synctest.Wait()
 		p.links[0].Cut()
-		must(t, l.Store(ctx, "value", "", 0))
+		must.Succeed(t, l.Store(ctx, "value", "", 0))
 
 		reader := w.instance(t, redlock.Config{})
 		reader.links[0].Delay(bubble.Both, time.Millisecond) // the node that is behind answers second

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -22,7 +23,7 @@ func TestLostLeaseIsReleasedByUnlockOrAtTheEndOfItsTTL(t *testing.T) {
 				p := w.instance(t, cfg)
 				a, _ := delayed(p.Manager, redlock.WithAutoRenew(2*time.Second), redlock.WithRenewDeadline(10*time.Second))
 				b, _ := delayed(w.instance(t, cfg).Manager)
-				must(t, a.TryLock(t.Context()))
+				must.Succeed(t, a.TryLock(t.Context()))
 				time.Sleep(3 * time.Second)
 				p.each(func(l *bubble.Link) { l.Hold(bubble.ToServer) })
 				<-a.Lost()
@@ -40,8 +41,8 @@ func TestHolderWithTooLowATokenIsAskedToRelease(t *testing.T) {
 		wantRequest := func(l *redlock.Lock, want bool) {
 			t.Helper()
 			_, _, err := witness.Holder(t.Context(), 30*time.Second)
-			must(t, err)
-			must(t, l.Extend(t.Context(), 30*time.Second))
+			must.Succeed(t, err)
+			must.Succeed(t, l.Extend(t.Context(), 30*time.Second))
 			synctest.Wait()
 			if got := isClosed(l.ReleaseRequested()); got != want {
 				t.Errorf("the holder of token %d is asked to release the lease: %v", l.FencingToken(), got)
@@ -49,12 +50,12 @@ func TestHolderWithTooLowATokenIsAskedToRelease(t *testing.T) {
 			mustRelease(t, l)
 		}
 		for range 3 {
-			must(t, old.TryLock(t.Context()))
+			must.Succeed(t, old.TryLock(t.Context()))
 			wantRequest(old, false)
 		}
 		w.del("k:term k:timer counter")
 		newcomer, _ := delayed(w.instance(t, redlock.Config{}).Manager)
-		must(t, newcomer.TryLock(t.Context()))
+		must.Succeed(t, newcomer.TryLock(t.Context()))
 		synctest.Wait()
 		wantRequest(newcomer, true)
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -27,7 +28,7 @@ func TestWaiterNoticesATTLThatChanged(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, w world) {
 				w.each(func(i int) {
-					must(t, w[i].Set("k", "another library's"))
+					must.Succeed(t, w[i].Set("k", "another library's"))
 					w[i].SetTTL("k", c.ttl)
 				})
 				l := w.instance(t, redlock.Config{Expiry: c.expiry}).NewLock("k")
@@ -36,7 +37,7 @@ func TestWaiterNoticesATTLThatChanged(t *testing.T) {
 				time.Sleep(c.expiry + c.expiry/3)
 				begin := time.Now()
 				c.end(w)
-				must(t, <-acquired)
+				must.Succeed(t, <-acquired)
 				if d := time.Since(begin); d > c.within {
 					t.Errorf("acquired %v after its end", d)
 				}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -27,7 +28,7 @@ func TestFailedMinorityDoesNotDelayUnlock(t *testing.T) {
 				for range 20 {
 					l := p.NewLock("k")
 					begin := time.Now()
-					must(t, l.TryLock(t.Context()))
+					must.Succeed(t, l.TryLock(t.Context()))
 					locked := time.Now()
 					var q *redlock.QuorumError
 					if err := l.Unlock(t.Context()); !errors.As(err, &q) || q.Unwrap() != nil || len(q.NodeErrors) != 1 || q.NodeErrors[1] == nil {

@@ -13,7 +13,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -36,18 +38,18 @@ func TestSetMetadataKeepsTheRestOfTheLease(t *testing.T) {
 			"fenced":        {redlock.WithQuorumFencing(redistest.Key(t))},
 		} {
 			l := m.NewLock(redistest.Key(t), options...)
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			before := s.awaitOnAll(t, l.Key())
 			for _, metadata := range []string{"a:b", "", strings.Repeat("x", redlock.MaxMetadata)} {
-				must(t, l.SetMetadata(t.Context(), metadata))
+				must.Succeed(t, l.SetMetadata(t.Context(), metadata))
 				h := wantHolder(t, m, l.Key(), metadata)
 				if h.FencingToken != l.FencingToken() || h.TTL > 20*time.Second || h.TTL < 5*time.Second {
 					t.Errorf("%s: %v of the TTL are left, and the fencing token is %d, want %d", name, h.TTL, h.FencingToken, l.FencingToken())
 				}
 			}
-			must(t, l.Extend(t.Context(), 20*time.Second))
+			must.Succeed(t, l.Extend(t.Context(), 20*time.Second))
 			for i := range s.servers {
-				eventually(t, 2*time.Second, "all have it", func() bool { return len(s.at(t, i, l.Key())) > redlock.MaxMetadata })
+				wait.For(t, "all have it", func() bool { return len(s.at(t, i, l.Key())) > redlock.MaxMetadata })
 				if s.at(t, i, l.Key())[:40] != before[:40] {
 					t.Errorf("%s: server %d has another token", name, i)
 				}
@@ -62,10 +64,10 @@ func TestNextLeaseBeginsWithTheFirstMetadata(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		l := p.NewLock("k", redlock.WithMetadata("first"))
-		must(t, l.TryLock(t.Context()))
-		must(t, l.SetMetadata(t.Context(), "second"))
+		must.Succeed(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.SetMetadata(t.Context(), "second"))
 		mustRelease(t, l)
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		wantHolder(t, p.Manager, "k", "first")
 	})
 }
@@ -75,14 +77,14 @@ func TestSetMetadataWithoutALease(t *testing.T) {
 		p := w.instance(t, redlock.Config{Expiry: time.Second})
 		l := p.NewLock("k")
 		wantIs(t, l.SetMetadata(t.Context(), "m"), redlock.ErrNotHeld)
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		if err := l.SetMetadata(t.Context(), strings.Repeat("x", redlock.MaxMetadata+1)); err == nil || !strings.Contains(err.Error(), "65537 bytes") {
 			t.Errorf("error is %v, want one that names the size", err)
 		}
 		time.Sleep(2 * time.Second)
 		wantIs(t, l.SetMetadata(t.Context(), "m"), redlock.ErrLockLost)
 		w.wantFree(t, "k")
-		must(t, p.Close())
+		must.Succeed(t, p.Close())
 		wantIs(t, l.SetMetadata(t.Context(), "m"), redlock.ErrClosed)
 	})
 }
@@ -91,12 +93,12 @@ func TestSetMetadataDoesNotTouchAnotherHoldersLease(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		a, b := w.instance(t, redlock.Config{}), w.instance(t, redlock.Config{})
 		first, second := a.NewLock("k", redlock.WithMetadata("a")), b.NewLock("k", redlock.WithMetadata("b"))
-		must(t, first.TryLock(t.Context()))
+		must.Succeed(t, first.TryLock(t.Context()))
 		synctest.Wait()
 		for _, s := range w {
 			s.Del("k")
 		}
-		must(t, second.TryLock(t.Context()))
+		must.Succeed(t, second.TryLock(t.Context()))
 		err := first.SetMetadata(t.Context(), "a2")
 		wantIs(t, err, redlock.ErrLockLost)
 		if !quorumError(t, err).Gone() || !isLost(first) || first.Held() {
@@ -111,7 +113,7 @@ func TestSetMetadataWithoutAMajorityIsInconclusive(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{Expiry: time.Minute})
 		l := p.NewLock("k", redlock.WithMetadata("first"))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
 		for _, link := range p.links[:len(p.links)/2+1] {
 			link.Silence()
@@ -123,7 +125,7 @@ func TestSetMetadataWithoutAMajorityIsInconclusive(t *testing.T) {
 		if !l.Held() {
 			t.Error("the lease is lost")
 		}
-		must(t, l.SetMetadata(t.Context(), "third"))
+		must.Succeed(t, l.SetMetadata(t.Context(), "third"))
 		wantHolder(t, p.Manager, "k", "third")
 	})
 }
@@ -163,7 +165,7 @@ func (c *heldCommand) arrive(t *testing.T, p *instance, node int) any {
 		t.Fatal("no command was captured")
 	}
 	v, err := p.links[node].Client(t).Do(t.Context(), args...).Result()
-	must(t, err)
+	must.Succeed(t, err)
 	return v
 }
 
@@ -175,11 +177,11 @@ func TestLateSetMetadataDoesNotReplaceNewerMetadata(t *testing.T) {
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		l := p.NewLock("k", redlock.WithMetadata("first"))
-		must(t, l.TryLock(t.Context()))
-		must(t, l.SetMetadata(t.Context(), "warm")) // the server learns the script
+		must.Succeed(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.SetMetadata(t.Context(), "warm")) // the server learns the script
 		late := holdCommand(w[0], setsMetadata("second"))
 		wantIs(t, l.SetMetadata(t.Context(), "second"), redlock.ErrInconclusive)
-		must(t, l.SetMetadata(t.Context(), "third"))
+		must.Succeed(t, l.SetMetadata(t.Context(), "third"))
 		late.arrive(t, p, 0)
 		wantHolder(t, p.Manager, "k", "third")
 	})
@@ -193,9 +195,9 @@ func TestLateAgreementKeepsNewMetadata(t *testing.T) {
 		w.raiseCounter(t, "f")
 		late := holdCommand(w[2], func(args []string) bool { return isAgree("EVAL", args) })
 		l := p.NewLock("k", redlock.WithQuorumFencing("f"), redlock.WithMetadata("first"))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
-		must(t, l.SetMetadata(t.Context(), "second"))
+		must.Succeed(t, l.SetMetadata(t.Context(), "second"))
 		synctest.Wait()
 		if v := late.arrive(t, p, 2); v != int64(1) {
 			t.Errorf("the node answers %v", v)
@@ -213,13 +215,13 @@ func TestHealingRestoresTheNewestMetadata(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		l := p.NewLock("k", redlock.WithQuorumFencing("f"), redlock.WithMetadata("first"))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
-		must(t, l.SetMetadata(t.Context(), "second"))
+		must.Succeed(t, l.SetMetadata(t.Context(), "second"))
 		synctest.Wait()
 		value, _ := w[0].Get("k")
 		w[0].FlushAll()
-		must(t, l.Extend(t.Context(), time.Minute))
+		must.Succeed(t, l.Extend(t.Context(), time.Minute))
 		synctest.Wait()
 		if v, _ := w[0].Get("k"); v != value || !strings.HasSuffix(v, "second") {
 			t.Errorf("the node got %q back, want %q", v, value)
@@ -236,10 +238,10 @@ func TestHolderShowsTheNewestMetadata(t *testing.T) {
 		inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 			a, b := w.instance(t, redlock.Config{}), w.instance(t, redlock.Config{})
 			l := a.NewLock("k", redlock.WithMetadata("first"))
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			synctest.Wait()
 			a.links[missed].Cut()
-			must(t, l.SetMetadata(t.Context(), "second"))
+			must.Succeed(t, l.SetMetadata(t.Context(), "second"))
 			synctest.Wait()
 			b.links[2].Cut()
 			wantHolder(t, b.Manager, "k", "second")
@@ -254,7 +256,7 @@ func TestWatchIsWokenByNewMetadata(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		a, b := w.instance(t, redlock.Config{}), w.instance(t, redlock.Config{})
 		l := a.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		all, releases := b.Watch("k"), b.Watch("k")
 		defer all.Close()
 		defer releases.Close()
@@ -263,7 +265,7 @@ func TestWatchIsWokenByNewMetadata(t *testing.T) {
 		begin := time.Now()
 		async(t, func() {
 			time.Sleep(time.Second)
-			must(t, l.SetMetadata(context.Background(), "m"))
+			must.Succeed(t, l.SetMetadata(context.Background(), "m"))
 			time.Sleep(time.Second)
 			mustReleaseUnder(context.Background(), t, l)
 		})
@@ -276,7 +278,7 @@ func TestWatchIsWokenByNewMetadata(t *testing.T) {
 			watch *redlock.Watch
 			after time.Duration
 		}{{all, time.Second}, {all, 2 * time.Second}, {releases, 2 * time.Second}} {
-			must(t, c.watch.Wait(t.Context(), time.Minute))
+			must.Succeed(t, c.watch.Wait(t.Context(), time.Minute))
 			if d := time.Since(begin); d < c.after || d > c.after+20*time.Millisecond {
 				t.Errorf("woken after %v, want %v", d, c.after)
 			}
@@ -288,7 +290,7 @@ func TestWatchIsWokenByNewMetadata(t *testing.T) {
 func TestNewMetadataDoesNotKeepAWaiterFromPolling(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		l := w.instance(t, redlock.Config{}).NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		heard := 0
 		waiter := w.instance(t, redlock.Config{}, func(c *redis.Client) redlock.Node {
 			if heard++; heard == 1 {
@@ -296,10 +298,10 @@ func TestNewMetadataDoesNotKeepAWaiterFromPolling(t *testing.T) {
 			}
 			return struct{ redlock.Node }{c}
 		}).NewLock("k")
-		async(t, func() { must(t, waiter.Lock(context.Background())) })
+		async(t, func() { must.Succeed(t, waiter.Lock(context.Background())) })
 		for range 50 {
 			time.Sleep(50 * time.Millisecond)
-			must(t, l.SetMetadata(t.Context(), "m"))
+			must.Succeed(t, l.SetMetadata(t.Context(), "m"))
 		}
 		synctest.Wait()
 		for _, s := range w {

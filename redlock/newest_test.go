@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -31,7 +32,7 @@ func init() {
 
 func piped(t *testing.T, make func() (*redis.AutoPipeliner, error)) redlock.Node {
 	ap, err := make()
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = ap.Close() })
 	return ap
 }
@@ -44,14 +45,14 @@ func TestThousandsOfLeasesAtOnceOverAnAutoPipeline(t *testing.T) {
 		p.links[0].Delay(bubble.Both, 5*time.Millisecond)
 		locks := p.locks(6000)
 		for _, err := range tryAll(t, locks) {
-			must(t, err)
+			must.Succeed(t, err)
 		}
 		released := make(chan error)
 		for _, l := range locks {
 			async(t, func() { released <- l.Unlock(context.Background()) })
 		}
 		for range locks {
-			must(t, <-released)
+			must.Succeed(t, <-released)
 		}
 		if n := len(w[0].Keys()); n > 0 {
 			t.Errorf("%d keys are left", n)

@@ -10,7 +10,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -58,10 +60,11 @@ func startFor(t *testing.T, kind string) *redistest.Server {
 		return redistest.Start(t)
 	}
 	s := redistest.Start(t, redistest.WithArgs("--cluster-enabled", "yes"))
-	must(t, s.Client().Do(t.Context(), "CLUSTER", "ADDSLOTSRANGE", 0, 16383).Err())
-	eventually(t, 20*time.Second, "the cluster is up", func() bool {
+	must.Succeed(t, s.Client().Do(t.Context(), "CLUSTER", "ADDSLOTSRANGE", 0, 16383).Err())
+	wait.For(t, "the cluster is up", func() bool {
 		return strings.Contains(s.Client().ClusterInfo(t.Context()).Val(), "cluster_state:ok")
 	})
+
 	return s
 }
 
@@ -82,7 +85,7 @@ func testLifeOfALease(t *testing.T, m *redlock.Manager) {
 	key := "{" + redistest.Key(t) + "}"
 	opts := []redlock.LockOption{redlock.WithFencingToken(key + "f"), redlock.WithMetadata("m"), redlock.WithAutoRenew(time.Second)}
 	a, b := m.NewLock(key, opts...), m.NewLock(key, opts...)
-	must(t, a.TryLock(ctx))
+	must.Succeed(t, a.TryLock(ctx))
 	wantIs(t, b.TryLock(ctx), redlock.ErrNotAcquired)
 	if h, held, err := m.Holder(ctx, key); !held || err != nil || h.FencingToken != 1 || h.Metadata != "m" || h.TTL < 20*time.Second {
 		t.Errorf("Holder says %+v, %v, %v", h, held, err)
@@ -90,8 +93,8 @@ func testLifeOfALease(t *testing.T, m *redlock.Manager) {
 	if ttl, err := m.TTL(ctx, key); err != nil || ttl < 20*time.Second {
 		t.Errorf("TTL says %v, %v", ttl, err)
 	}
-	must(t, a.Extend(ctx, time.Minute))
-	got := wait(t, b)
+	must.Succeed(t, a.Extend(ctx, time.Minute))
+	got := startWaiter(t, b)
 	time.Sleep(50 * time.Millisecond)
 	mustRelease(t, a)
 	awaitAcquired(t, got, 10*time.Second)
@@ -116,7 +119,7 @@ func lostReplyIsNoContention(t *testing.T, m *redlock.Manager, srv *redistest.Se
 		if err == nil {
 			mustRelease(t, l)
 		}
-		eventually(t, 2*time.Second, "the key is gone", func() bool { return srv.Client().Exists(t.Context(), key).Val() == 0 })
+		wait.For(t, "the key is gone", func() bool { return srv.Client().Exists(t.Context(), key).Val() == 0 })
 	}
 }
 
@@ -142,7 +145,7 @@ func TestKeyOfAnotherTypeIsNamedAndLeftAlone(t *testing.T) {
 			// Given lists at the lease's key,
 			key := fmt.Sprint(redistest.Key(t), i)
 			for _, srv := range s.servers {
-				must(t, srv.Client().RPush(t.Context(), key, "x").Err())
+				must.Succeed(t, srv.Client().RPush(t.Context(), key, "x").Err())
 			}
 			l := m.NewLock(key, opts...)
 			for name, acquire := range map[string]func(context.Context) error{"TryLock": l.TryLock, "Lock": l.Lock} {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -66,9 +67,9 @@ func (w world) observed(t *testing.T, cfg redlock.Config) (*instance, *recorder)
 	cfg.Observer = r
 	p := w.instance(t, cfg)
 	for _, warm := range []*redlock.Lock{p.NewLock("warm"), p.NewLock("warm", redlock.WithMetadata("by another script"))} {
-		must(t, warm.TryLock(t.Context()))
-		must(t, warm.Extend(t.Context(), time.Minute))
-		must(t, warm.Unlock(t.Context()))
+		must.Succeed(t, warm.TryLock(t.Context()))
+		must.Succeed(t, warm.Extend(t.Context(), time.Minute))
+		must.Succeed(t, warm.Unlock(t.Context()))
 	}
 	p.each(func(l *bubble.Link) { l.Delay(bubble.ToServer, 20*time.Millisecond) })
 	r.take()
@@ -81,7 +82,7 @@ func TestAcquisitionsRenewalsAndReleasesAreObserved(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p, r := w.observed(t, redlock.Config{Expiry: 10 * time.Second})
 		l := p.NewLock("k", redlock.WithAutoRenew(2*time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		r.want(t, redlock.Event{Kind: redlock.EventAcquired, Duration: trip})
 		time.Sleep(3 * time.Second)
 		events := r.take()
@@ -89,9 +90,9 @@ func TestAcquisitionsRenewalsAndReleasesAreObserved(t *testing.T) {
 			events[0].Held < time.Second || events[0].Held > 2*time.Second {
 			t.Errorf("automatic renewal: %+v", events)
 		}
-		must(t, l.Extend(t.Context(), time.Minute))
+		must.Succeed(t, l.Extend(t.Context(), time.Minute))
 		r.want(t, redlock.Event{Kind: redlock.EventRenewed, Duration: trip, Held: 3*time.Second + trip})
-		must(t, l.Unlock(t.Context()))
+		must.Succeed(t, l.Unlock(t.Context()))
 		r.want(t, redlock.Event{Kind: redlock.EventReleased, Duration: trip, Held: 3*time.Second + trip})
 		wantIs(t, l.Unlock(t.Context()), redlock.ErrNotHeld)
 		r.want(t)
@@ -102,13 +103,13 @@ func TestRefusalsAreObserved(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p, r := w.observed(t, redlock.Config{Attempts: 1})
 		holder := w.instance(t, redlock.Config{}).NewLock("k")
-		must(t, holder.TryLock(t.Context()))
+		must.Succeed(t, holder.TryLock(t.Context()))
 		l := p.NewLock("k")
 		begin := time.Now()
 		wantIs(t, l.TryLock(t.Context()), redlock.ErrNotAcquired)
 		r.want(t, redlock.Event{Kind: redlock.EventRefused, Duration: time.Since(begin), Err: redlock.ErrNotAcquired})
 
-		must(t, holder.Unlock(t.Context()))
+		must.Succeed(t, holder.Unlock(t.Context()))
 		time.Sleep(time.Second) // until the first attempt is undone on the last node, too: the next command waits behind that
 		p.each((*bubble.Link).Silence)
 		wantIs(t, l.TryLock(t.Context()), redlock.ErrNotAcquired)
@@ -127,7 +128,7 @@ func TestWaitsAreObserved(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p, r := w.observed(t, redlock.Config{})
 		holder := w.instance(t, redlock.Config{}).NewLock("k")
-		must(t, holder.TryLock(t.Context()))
+		must.Succeed(t, holder.TryLock(t.Context()))
 
 		first, second := p.NewLock("k"), p.NewLock("k")
 		got := make(chan error)
@@ -146,16 +147,16 @@ func TestWaitsAreObserved(t *testing.T) {
 			redlock.Event{Kind: redlock.EventWaited, Duration: time.Second},
 			redlock.Event{Kind: redlock.EventRefused, Duration: time.Second, Err: context.DeadlineExceeded})
 
-		must(t, holder.Unlock(t.Context()))
-		must(t, <-got)
+		must.Succeed(t, holder.Unlock(t.Context()))
+		must.Succeed(t, <-got)
 		took := time.Since(begin)
 		r.want(t,
 			redlock.Event{Kind: redlock.EventWaited, Duration: took - trip},
 			redlock.Event{Kind: redlock.EventAcquired, Duration: took})
 
 		// Acquiring a free lease is not a wait.
-		must(t, first.Unlock(t.Context()))
-		must(t, second.Lock(t.Context()))
+		must.Succeed(t, first.Unlock(t.Context()))
+		must.Succeed(t, second.Lock(t.Context()))
 		r.want(t,
 			redlock.Event{Kind: redlock.EventReleased, Duration: trip, Held: 0},
 			redlock.Event{Kind: redlock.EventAcquired, Duration: trip})
@@ -167,7 +168,7 @@ func TestMissedRenewalsAndTheLossAreObserved(t *testing.T) {
 		cfg := redlock.Config{Expiry: 2 * time.Second, OperationTimeout: 300 * time.Millisecond}
 		p, r := w.observed(t, cfg)
 		l := p.NewLock("k", redlock.WithAutoRenew(500*time.Millisecond), redlock.WithRenewDeadline(1500*time.Millisecond))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		from := time.Now().Add(-trip) // of the last confirmation
 		p.each((*bubble.Link).Silence)
 		<-l.Lost()
@@ -243,7 +244,7 @@ func TestReasonOfALossIsObserved(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, w world) {
 				p, r := w.observed(t, redlock.Config{})
 				l := p.NewLock("k")
-				must(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.TryLock(t.Context()))
 				c.how(w, p, l)
 				events := r.take()
 				if len(events) != 2 || events[1].Kind != redlock.EventLost || !errors.Is(events[1].Err, redlock.ErrLockLost) || !c.is(events[1].Err) {
@@ -259,15 +260,15 @@ func TestReleasesThatFailAreObserved(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p, r := w.observed(t, redlock.Config{})
 		l, other := p.NewLock("k"), p.NewLock("other", redlock.WithMetadata("x"))
-		must(t, l.TryLock(t.Context()))
-		must(t, other.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
+		must.Succeed(t, other.TryLock(t.Context()))
 		r.take()
 		for _, s := range w {
 			s.FlushAll()
 		}
 		wantIs(t, l.Unlock(t.Context()), redlock.ErrLockLost)
 		r.want(t, redlock.Event{Kind: redlock.EventReleased, Duration: trip, Held: trip, Err: redlock.ErrLockLost})
-		must(t, p.Close())
+		must.Succeed(t, p.Close())
 		wantIs(t, other.Unlock(t.Context()), redlock.ErrClosed)
 		r.want(t, redlock.Event{Kind: redlock.EventReleased, Key: "other", Held: trip, Err: redlock.ErrClosed})
 	})
@@ -277,8 +278,8 @@ func TestLossAfterCloseIsObserved(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p, r := w.observed(t, redlock.Config{Expiry: 5 * time.Second})
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
-		must(t, p.Close())
+		must.Succeed(t, l.TryLock(t.Context()))
+		must.Succeed(t, p.Close())
 		<-l.Lost()
 		valid := p.Validity(5 * time.Second)
 		r.want(t,
@@ -292,8 +293,8 @@ func TestFencingTokensAreObserved(t *testing.T) {
 		p, r := w.observed(t, redlock.Config{})
 		l := p.NewLock("{k}", redlock.WithFencingToken("{k}:fence"))
 		for token := uint64(1); token <= 2; token++ {
-			must(t, l.TryLock(t.Context()))
-			must(t, l.Unlock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.Unlock(t.Context()))
 			r.want(t,
 				redlock.Event{Kind: redlock.EventAcquired, Key: "{k}", Duration: trip, FencingToken: token},
 				redlock.Event{Kind: redlock.EventReleased, Key: "{k}", Duration: trip, FencingToken: token})
@@ -324,7 +325,7 @@ func TestStuckObserverDelaysNoLease(t *testing.T) {
 			if i%2 == 0 {
 				l = p.NewLock(fmt.Sprint("k", i), redlock.WithAutoRenew(500*time.Millisecond))
 			}
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			locks = append(locks, l)
 		}
 		for i, l := range locks {
@@ -341,7 +342,7 @@ func TestStuckObserverDelaysNoLease(t *testing.T) {
 			if !locks[i].Held() {
 				t.Errorf("lease %d was not renewed", i)
 			}
-			must(t, locks[i].Unlock(t.Context()))
+			must.Succeed(t, locks[i].Unlock(t.Context()))
 		}
 		close(slow.may)
 		count := make(map[redlock.EventKind]int)
@@ -362,8 +363,8 @@ func TestCloseReportsAStuckObserver(t *testing.T) {
 		slow := &blockingObserver{may: make(chan struct{})}
 		p := w.instance(t, redlock.Config{Observer: slow})
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
-		must(t, l.Unlock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.Unlock(t.Context()))
 		begin := time.Now()
 		if err := p.Close(); err == nil || err.Error() != "redlock: closing: after 1s the Observer is still at work" {
 			t.Errorf("Close returned %v", err)
@@ -382,9 +383,9 @@ func TestCloseWaitsForTheObserver(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p, r := w.observed(t, redlock.Config{})
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		mustRelease(t, l)
-		must(t, p.Close())
+		must.Succeed(t, p.Close())
 		r.mu.Lock() // without a wait for everybody to be idle
 		defer r.mu.Unlock()
 		if len(r.events) != 2 {

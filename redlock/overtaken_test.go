@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -39,13 +40,13 @@ func TestCallThatItsOwnUnlockOvertakesIsNoLoss(t *testing.T) {
 				delays := make(chan time.Duration, 1)
 				p := w.instance(t, redlock.Config{}, func(c *redis.Client) redlock.Node { return slowScripts{c, delays} })
 				l := p.NewLock("k", redlock.WithQuorumFencing("counter"))
-				must(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.TryLock(t.Context()))
 
 				delays <- 300 * time.Millisecond
 				result := make(chan error)
 				go func() { result <- call(t.Context(), l) }()
 				synctest.Wait()
-				must(t, l.Unlock(t.Context()))
+				must.Succeed(t, l.Unlock(t.Context()))
 				if err := <-result; !errors.Is(err, redlock.ErrNotHeld) || errors.Is(err, redlock.ErrLockLost) {
 					t.Errorf("it returns %v", err)
 				}

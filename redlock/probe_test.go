@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -64,7 +65,7 @@ func TestSubscriptionIsProbedAfterACommandFailed(t *testing.T) {
 		m := manager(t, []redlock.Node{withoutStats{c, c}}, redlock.Config{OperationTimeout: 500 * time.Millisecond})
 		watch := m.Watch("k")
 		defer watch.Close()
-		must(t, m.NewLock("other", redlock.WithAutoRenew(time.Second)).TryLock(t.Context()))
+		must.Succeed(t, m.NewLock("other", redlock.WithAutoRenew(time.Second)).TryLock(t.Context()))
 		time.Sleep(time.Second)
 		wantSubscribed(t, w[0])
 		move()
@@ -80,7 +81,7 @@ func TestSubscriptionFollowsTheClientsConnections(t *testing.T) {
 		m := manager(t, []redlock.Node{c}, redlock.Config{OperationTimeout: 500 * time.Millisecond})
 		watch := m.Watch("k")
 		defer watch.Close()
-		must(t, c.Ping(t.Context()).Err())
+		must.Succeed(t, c.Ping(t.Context()).Err())
 		time.Sleep(5 * time.Second)
 		wantSubscribed(t, w[0])
 		move()
@@ -95,9 +96,9 @@ func TestSubscriptionFollowsTheClientsConnections(t *testing.T) {
 func TestReleaseWhileTheSubscriptionIsAwayIsNotMissed(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		holder := w.instance(t, redlock.Config{Expiry: time.Hour}).NewLock("k")
-		must(t, holder.TryLock(t.Context()))
+		must.Succeed(t, holder.TryLock(t.Context()))
 		p := w.instance(t, redlock.Config{Expiry: time.Hour, RetryDelay: 5 * time.Second})
-		got := wait(t, p.NewLock("k"))
+		got := startWaiter(t, p.NewLock("k"))
 		time.Sleep(2 * time.Second)
 		p.each((*bubble.Link).Cut)
 		time.Sleep(10 * time.Millisecond)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -73,16 +74,16 @@ type childProcess struct {
 func startChild(t *testing.T, job ...any) *childProcess {
 	t.Helper()
 	self, err := os.Executable()
-	must(t, err)
+	must.Succeed(t, err)
 	c := &childProcess{Cmd: exec.Command(self)}
 	c.Env = append(os.Environ(), childEnv+"="+fmt.Sprintln(job...))
 	c.Stderr = os.Stderr
 	in, err := c.StdinPipe()
-	must(t, err)
+	must.Succeed(t, err)
 	out, err := c.StdoutPipe()
-	must(t, err)
+	must.Succeed(t, err)
 	c.orders, c.says = in, bufio.NewScanner(out)
-	must(t, c.Start())
+	must.Succeed(t, c.Start())
 	t.Cleanup(func() {
 		_ = c.Process.Kill()
 		_ = c.Wait()
@@ -114,24 +115,24 @@ func TestPausedProcessLearnsOfTheLossFromItsFirstCall(t *testing.T) {
 	}
 	time.Sleep(2 * childTTL)
 	_, err := child.orders.Write([]byte("renewed\n"))
-	must(t, err)
+	must.Succeed(t, err)
 	if _, held, wrote, _, lost := child.hear(t); !held || !wrote || lost {
 		t.Fatalf("it is not renewed: held %v, wrote %v, lost %v", held, wrote, lost)
 	}
 	// when it is paused for two TTLs, in which another client acquires and writes,
-	must(t, child.Process.Signal(syscall.SIGSTOP))
+	must.Succeed(t, child.Process.Signal(syscall.SIGSTOP))
 	l := manager(t, []redlock.Node{srv}, redlock.Config{}).NewLock(key, redlock.WithFencingToken(counter))
 	begin := time.Now()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
-	must(t, l.Lock(ctx))
+	must.Succeed(t, l.Lock(ctx))
 	if !write(srv, resource, l.FencingToken(), "parent") || l.FencingToken() <= old {
 		t.Fatalf("the successor's write, under token %d, is refused", l.FencingToken())
 	}
 	time.Sleep(2*childTTL - time.Since(begin))
 	_, err = child.orders.Write([]byte("continued\n"))
-	must(t, err)
-	must(t, child.Process.Signal(syscall.SIGCONT))
+	must.Succeed(t, err)
+	must.Succeed(t, child.Process.Signal(syscall.SIGCONT))
 	// then its first call returns the loss, its write is refused,
 	look, held, wrote, fence, lost := child.hear(t)
 	if look != "continued" || held || wrote || fence != old || !lost {

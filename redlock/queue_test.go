@@ -10,6 +10,7 @@ import (
 
 	"github.com/alicebob/miniredis/v2/server"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -76,7 +77,7 @@ func (q *waiters) wantOrder(t *testing.T, want ...int) {
 func TestWaitersAcquireInOrder(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		holder := w.instance(t, redlock.Config{}).NewLock("k")
-		must(t, holder.TryLock(t.Context()))
+		must.Succeed(t, holder.TryLock(t.Context()))
 		q := w.startWaiters(t, 10)
 		time.Sleep(time.Second)
 		mustRelease(t, holder)
@@ -97,7 +98,7 @@ func TestCancelledWaitersLeaveTheQueue(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, w world) {
 				holder := w.instance(t, redlock.Config{}).NewLock("k")
-				must(t, holder.TryLock(t.Context()))
+				must.Succeed(t, holder.TryLock(t.Context()))
 				q := w.startWaiters(t, 5)
 				time.Sleep(time.Second)
 				for _, i := range c.leave {
@@ -106,7 +107,7 @@ func TestCancelledWaitersLeaveTheQueue(t *testing.T) {
 				mustRelease(t, holder)
 				q.wantOrder(t, c.rest...)
 				l := q.p.NewLock("k") // who comes now is the first of a new queue
-				must(t, l.Lock(t.Context()))
+				must.Succeed(t, l.Lock(t.Context()))
 				mustRelease(t, l)
 			})
 		})
@@ -117,7 +118,7 @@ func TestCancelledWaitersLeaveTheQueue(t *testing.T) {
 func TestOnlyOneWaiterSendsCommands(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		holder := w.instance(t, redlock.Config{Expiry: time.Minute}).NewLock("k")
-		must(t, holder.TryLock(t.Context()))
+		must.Succeed(t, holder.TryLock(t.Context()))
 		synctest.Wait()
 		before := w.commands()
 		const n = 50
@@ -137,11 +138,11 @@ func TestOnlyOneWaiterSendsCommands(t *testing.T) {
 func TestNextWaiterKnowsThatTheLeaseIsHeld(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		holder, p := w.instance(t, redlock.Config{}).NewLock("k"), w.instance(t, redlock.Config{})
-		must(t, holder.TryLock(t.Context()))
+		must.Succeed(t, holder.TryLock(t.Context()))
 		first, second := p.NewLock("k"), p.NewLock("k")
-		got := wait(t, first)
+		got := startWaiter(t, first)
 		time.Sleep(time.Second)
-		next := wait(t, second)
+		next := startWaiter(t, second)
 		time.Sleep(time.Second)
 		before := w.commands()
 		mustRelease(t, holder)
@@ -164,11 +165,11 @@ func TestNextWaiterKnowsThatTheLeaseIsHeld(t *testing.T) {
 func TestNextWaiterNoticesALeaseThatEndsEarly(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		holder, p := w.instance(t, redlock.Config{}).NewLock("k"), w.instance(t, redlock.Config{})
-		must(t, holder.TryLock(t.Context()))
+		must.Succeed(t, holder.TryLock(t.Context()))
 		long, short := p.NewLock("k", redlock.WithExpiry(time.Hour)), p.NewLock("k", redlock.WithExpiry(10*time.Second))
-		got := wait(t, long)
+		got := startWaiter(t, long)
 		time.Sleep(time.Second)
-		next := wait(t, short)
+		next := startWaiter(t, short)
 		time.Sleep(time.Second)
 		mustRelease(t, holder)
 		awaitAcquired(t, got, time.Second)
@@ -181,7 +182,7 @@ func TestNextWaiterNoticesALeaseThatEndsEarly(t *testing.T) {
 // The errors of all waiters are the same, whatever their place in the queue is.
 func TestWaiterThatGivesUpHasNotAcquired(t *testing.T) {
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
-		must(t, w.instance(t, redlock.Config{Expiry: time.Hour}).NewLock("k").TryLock(t.Context()))
+		must.Succeed(t, w.instance(t, redlock.Config{Expiry: time.Hour}).NewLock("k").TryLock(t.Context()))
 		p, errs := w.instance(t, redlock.Config{}), make(chan error)
 		for i := range 2 {
 			async(t, func() {
@@ -203,7 +204,7 @@ func TestWaiterThatGivesUpHasNotAcquired(t *testing.T) {
 func TestProcessesComeOneAfterTheOther(t *testing.T) {
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
 		holder := w.instance(t, redlock.Config{Expiry: time.Hour}).NewLock("k")
-		must(t, holder.TryLock(t.Context()))
+		must.Succeed(t, holder.TryLock(t.Context()))
 		ctx, cancel := context.WithCancel(t.Context())
 		const processes = 50
 		for range processes {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -39,7 +40,7 @@ func TestClosedClientIsReportedAtOnce(t *testing.T) {
 			nodes := connect(t, redistest.StartN(t, n)...)
 			m := manager(t, nodes, redlock.Config{})
 			for _, node := range nodes {
-				must(t, node.(*redis.Client).Close())
+				must.Succeed(t, node.(*redis.Client).Close())
 			}
 			wantReportedAtOnce(t, m, []string{"client is closed", "close the Manager first"})
 		})
@@ -88,7 +89,7 @@ func TestRefusedPassword(t *testing.T) {
 	t.Parallel()
 	s := redistest.Start(t)
 	change := func(password string) {
-		must(t, s.Client().ACLSetUser(t.Context(), "u", "reset", "on", ">"+password, "~*", "&*", "+@all").Err())
+		must.Succeed(t, s.Client().ACLSetUser(t.Context(), "u", "reset", "on", ">"+password, "~*", "&*", "+@all").Err())
 		_ = s.Client().Do(t.Context(), "CLIENT", "KILL", "USER", "u").Err() // none, the first time
 	}
 	change("old")
@@ -110,14 +111,14 @@ func TestRefusedPassword(t *testing.T) {
 	async(t, func() { acquired <- m.NewLock("k").Lock(t.Context()) })
 	time.Sleep(expiry / 2)
 	change("new")
-	must(t, <-acquired)
+	must.Succeed(t, <-acquired)
 }
 
 func TestBusyHandleReturnsAtOnce(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		holder, l := p.NewLock("k"), p.NewLock("k")
-		must(t, holder.TryLock(t.Context()))
+		must.Succeed(t, holder.TryLock(t.Context()))
 		acquired := make(chan error, 1)
 		async(t, func() { acquired <- l.Lock(t.Context()) })
 		time.Sleep(time.Second)
@@ -127,7 +128,7 @@ func TestBusyHandleReturnsAtOnce(t *testing.T) {
 			t.Errorf("it took %v", d)
 		}
 		mustRelease(t, holder)
-		must(t, <-acquired)
+		must.Succeed(t, <-acquired)
 		wantIs(t, l.TryLock(t.Context()), redlock.ErrAlreadyHeld)
 	})
 }
@@ -147,7 +148,7 @@ func TestRetryDelayNearTheMaximum(t *testing.T) {
 		for _, delay := range []time.Duration{math.MaxInt64, math.MaxInt64 / 4 * 3, math.MaxInt64 / 3 * 2} {
 			p := w.instance(t, redlock.Config{RetryDelay: delay, Attempts: 3})
 			for i := range w {
-				must(t, w[i].Set("k", "taken"))
+				must.Succeed(t, w[i].Set("k", "taken"))
 			}
 			before := w.commands()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)

@@ -5,7 +5,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -24,10 +26,10 @@ func TestHolderLearnsOfARequestFromItsNextRenewal(t *testing.T) {
 		a, b := w.instance(t, redlock.Config{Expiry: 10 * time.Second}), w.instance(t, redlock.Config{})
 		l := a.NewLock("k", redlock.WithMetadata("m"), redlock.WithAutoRenew(2*time.Second))
 		asked := l.ReleaseRequested() // of the first lease
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
-		must(t, b.RequestRelease(t.Context(), "k"))
-		must(t, b.RequestRelease(t.Context(), "k")) // does no harm
+		must.Succeed(t, b.RequestRelease(t.Context(), "k"))
+		must.Succeed(t, b.RequestRelease(t.Context(), "k")) // does no harm
 		synctest.Wait()
 		for i, s := range w {
 			if s.TTL("k") != 10*time.Second {
@@ -52,7 +54,7 @@ func TestHolderLearnsOfARequestFromItsNextRenewal(t *testing.T) {
 		}
 		mustRelease(t, l)
 		w.wantFree(t, "k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		time.Sleep(5 * time.Second)
 		if isReleaseRequested(l) {
 			t.Error("the next lease is asked for as well")
@@ -63,13 +65,13 @@ func TestHolderLearnsOfARequestFromItsNextRenewal(t *testing.T) {
 func TestRequestReachesAFencedLeaseOnRealServers(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
 		l := s.manager(t, redlock.Config{Expiry: 20 * time.Second}).NewLock(redistest.Key(t), redlock.WithQuorumFencing(redistest.Key(t)))
-		must(t, l.TryLock(t.Context()))
-		must(t, s.manager(t, redlock.Config{}).RequestRelease(t.Context(), l.Key()))
+		must.Succeed(t, l.TryLock(t.Context()))
+		must.Succeed(t, s.manager(t, redlock.Config{}).RequestRelease(t.Context(), l.Key()))
 		if isReleaseRequested(l) {
 			t.Error("the holder knows of the request before it asked")
 		}
-		must(t, l.Extend(t.Context(), 20*time.Second))
-		eventually(t, 2*time.Second, "the holder knows of the request", func() bool { return isReleaseRequested(l) })
+		must.Succeed(t, l.Extend(t.Context(), 20*time.Second))
+		wait.For(t, "the holder knows of the request", func() bool { return isReleaseRequested(l) })
 		mustRelease(t, l)
 		s.wantFree(t, l.Key(), 2*time.Second)
 	})
@@ -80,16 +82,16 @@ func TestRequestNeedsALeaseWithMetadata(t *testing.T) {
 		p := w.instance(t, redlock.Config{Attempts: 1})
 		wantIs(t, p.RequestRelease(t.Context(), "k"), redlock.ErrNotHeld)
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
 		before, _ := w[0].Get("k")
 		wantIs(t, p.RequestRelease(t.Context(), "k"), redlock.ErrBareLease)
 		if after, _ := w[0].Get("k"); after != before {
 			t.Error("the bare lock was changed")
 		}
-		must(t, l.SetMetadata(t.Context(), "m"))
-		must(t, p.RequestRelease(t.Context(), "k"))
-		must(t, l.Extend(t.Context(), time.Minute))
+		must.Succeed(t, l.SetMetadata(t.Context(), "m"))
+		must.Succeed(t, p.RequestRelease(t.Context(), "k"))
+		must.Succeed(t, l.Extend(t.Context(), time.Minute))
 		if !isReleaseRequested(l) {
 			t.Error("the holder does not know of the request")
 		}
@@ -104,12 +106,12 @@ func TestRequestNeedsAMajority(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		a, b := w.instance(t, redlock.Config{}), w.instance(t, redlock.Config{})
 		l := a.NewLock("k", redlock.WithMetadata("m"))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
 		b.links[0].Cut()
-		must(t, b.RequestRelease(t.Context(), "k"))
+		must.Succeed(t, b.RequestRelease(t.Context(), "k"))
 		a.links[1].Cut()
-		must(t, l.Extend(t.Context(), time.Minute))
+		must.Succeed(t, l.Extend(t.Context(), time.Minute))
 		if !isReleaseRequested(l) {
 			t.Error("the holder does not know of the request")
 		}
@@ -122,13 +124,13 @@ func TestSetMetadataKeepsARequest(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		l := p.NewLock("k", redlock.WithMetadata("first"))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
-		must(t, p.RequestRelease(t.Context(), "k"))
+		must.Succeed(t, p.RequestRelease(t.Context(), "k"))
 		synctest.Wait()
-		must(t, l.SetMetadata(t.Context(), "second"))
+		must.Succeed(t, l.SetMetadata(t.Context(), "second"))
 		wantHolder(t, p.Manager, "k", "second")
-		must(t, l.Extend(t.Context(), time.Minute))
+		must.Succeed(t, l.Extend(t.Context(), time.Minute))
 		if !isReleaseRequested(l) {
 			t.Error("the holder does not know of the request")
 		}
@@ -140,16 +142,16 @@ func TestRequestIsForOneLease(t *testing.T) {
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		l := p.NewLock("k", redlock.WithMetadata("m"))
-		must(t, l.TryLock(t.Context()))
-		must(t, p.RequestRelease(t.Context(), "k")) // the server learns the script
+		must.Succeed(t, l.TryLock(t.Context()))
+		must.Succeed(t, p.RequestRelease(t.Context(), "k")) // the server learns the script
 		late := holdCommand(w[0], func(args []string) bool { return len(args) == 5 })
 		wantIs(t, p.RequestRelease(t.Context(), "k"), redlock.ErrInconclusive)
 		mustRelease(t, l)
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		if v := late.arrive(t, p, 0); v != int64(0) {
 			t.Errorf("the node answers %v", v)
 		}
-		must(t, l.Extend(t.Context(), time.Minute))
+		must.Succeed(t, l.Extend(t.Context(), time.Minute))
 		if isReleaseRequested(l) {
 			t.Error("the next holder was asked")
 		}

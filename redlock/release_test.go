@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -20,7 +21,7 @@ import (
 func TestReleaseWithAnEndedContextReleases(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
 		l := s.manager(t, redlock.Config{}).NewLock(redistest.Key(t))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		mustReleaseUnder(ctx, t, l)
@@ -35,7 +36,7 @@ func TestReleaseWithAnEndedContextHasATimeout(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
 		const ot = 500 * time.Millisecond
 		l := s.manager(t, redlock.Config{OperationTimeout: ot}, withReadTimeout(-1)).NewLock(redistest.Key(t))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		for _, p := range s.proxies {
@@ -64,7 +65,7 @@ func TestReleaseWithOneNodeDown(t *testing.T) {
 			s := newSite(t, 3)
 			const ot = time.Second
 			l := s.manager(t, redlock.Config{OperationTimeout: ot}).NewLock(redistest.Key(t))
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			s.awaitOnAll(t, l.Key()) // TryLock waits only for a majority
 			fault(s.servers[1])
 			// when it is released,
@@ -93,7 +94,7 @@ func TestReleaseWithOneNodeDown(t *testing.T) {
 func TestReleaseOfALeaseThatTheMajorityLost(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
 		l := s.manager(t, redlock.Config{}).NewLock(redistest.Key(t))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		s.awaitOnAll(t, l.Key())
 		for _, srv := range s.servers[:len(s.servers)/2+1] {
 			srv.Client().Del(t.Context(), l.Key())
@@ -114,7 +115,7 @@ func TestLostReplyOfTheReleaseIsNoLoss(t *testing.T) {
 		cfg := redlock.Config{OperationTimeout: 5 * time.Second} // the cut must end the release, also on a busy machine
 		l := s.manager(t, cfg, func(o *redis.Options) { o.MaxRetries = 3 }).NewLock(redistest.Key(t))
 		for _, part := range []string{"string.sub(held", ":released"} { // the text of the script, and, when it is known, its arguments
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			for _, p := range s.proxies {
 				p.CutOnReply(part)
 			}
@@ -129,13 +130,13 @@ func TestLostReplyOfTheReleaseIsNoLoss(t *testing.T) {
 func TestLostReplyOfTheReleaseHidesNoLoss(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
 		l := s.manager(t, redlock.Config{}).NewLock(redistest.Key(t))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		s.awaitOnAll(t, l.Key())
 		for _, srv := range s.servers {
-			must(t, dial(t, srv.Addr()).FlushAll(t.Context()).Err())
+			must.Succeed(t, dial(t, srv.Addr()).FlushAll(t.Context()).Err())
 		}
 		successor := s.manager(t, redlock.Config{}).NewLock(l.Key())
-		must(t, successor.TryLock(t.Context()))
+		must.Succeed(t, successor.TryLock(t.Context()))
 		for _, p := range s.proxies {
 			p.CutOnReply("return release(")
 		}
@@ -152,16 +153,16 @@ func TestLateCommandsDoNotTouchTheNextHoldersLease(t *testing.T) {
 		us, them := w.instance(t, cfg), w.instance(t, cfg)
 		plain := us.NewLock("plain")
 		renewed := us.NewLock("renewed", redlock.WithAutoRenew(3*time.Second))
-		must(t, plain.TryLock(t.Context()))
-		must(t, renewed.TryLock(t.Context()))
-		must(t, renewed.Extend(t.Context(), cfg.Expiry)) // a late renewal runs only if the servers know its script
+		must.Succeed(t, plain.TryLock(t.Context()))
+		must.Succeed(t, renewed.TryLock(t.Context()))
+		must.Succeed(t, renewed.Extend(t.Context(), cfg.Expiry)) // a late renewal runs only if the servers know its script
 		time.Sleep(time.Second)
 		us.each(func(l *bubble.Link) { l.Hold(bubble.ToServer) }) // renewals wait on the way
 		time.Sleep(10 * time.Second)
 		successors := map[string]*redlock.Lock{}
 		for _, key := range []string{"plain", "renewed"} {
 			successors[key] = them.NewLock(key, redlock.WithExpiry(time.Minute))
-			must(t, successors[key].TryLock(t.Context()))
+			must.Succeed(t, successors[key].TryLock(t.Context()))
 		}
 		begin := time.Now()
 		// when the delayed commands arrive, and the former holder extends and releases,
@@ -203,8 +204,8 @@ func TestLateHealingLeavesNoOwnerlessKey(t *testing.T) {
 			inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 				p := w.instance(t, redlock.Config{Expiry: 20 * time.Second})
 				l := p.NewLock("k")
-				must(t, l.TryLock(t.Context()))
-				must(t, l.Extend(t.Context(), 20*time.Second)) // from now on the script is known
+				must.Succeed(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.Extend(t.Context(), 20*time.Second)) // from now on the script is known
 				time.Sleep(time.Second)
 				w[2].Del("k")
 				var asked, came atomic.Bool
@@ -218,7 +219,7 @@ func TestLateHealingLeavesNoOwnerlessKey(t *testing.T) {
 					return false
 				})
 				p.links[2].Delay(bubble.ToServer, 200*time.Millisecond)
-				must(t, l.Extend(t.Context(), 20*time.Second))
+				must.Succeed(t, l.Extend(t.Context(), 20*time.Second))
 				for !asked.Load() { // the client may need a new connection first
 					time.Sleep(time.Millisecond)
 				}
@@ -240,12 +241,12 @@ func TestNothingIsPutBackAfterTheRelease(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{Expiry: 20 * time.Second})
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
-		must(t, l.Extend(t.Context(), 20*time.Second)) // from now on the script is known
+		must.Succeed(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.Extend(t.Context(), 20*time.Second)) // from now on the script is known
 		time.Sleep(time.Second)
 		w[2].Del("k")
 		p.links[2].Delay(bubble.ToClient, 300*time.Millisecond)
-		must(t, l.Extend(t.Context(), 20*time.Second))
+		must.Succeed(t, l.Extend(t.Context(), 20*time.Second))
 		time.Sleep(100 * time.Millisecond)
 		_ = l.Unlock(t.Context())
 		for range 20 {
@@ -295,7 +296,7 @@ func TestSetOfAFrozenNodeIsUndoneWhenItContinues(t *testing.T) {
 	const ttl, attempts = 20 * time.Second, 20
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{Expiry: ttl, OperationTimeout: 200 * time.Millisecond, Attempts: 1})
-		must(t, p.NewLock("warm").TryLock(t.Context()))
+		must.Succeed(t, p.NewLock("warm").TryLock(t.Context()))
 		p.links[0].Hold(bubble.ToServer)
 		for i := range attempts {
 			wantIs(t, p.NewLock(strconv.Itoa(i)).TryLock(t.Context()), redlock.ErrNotAcquired)
@@ -314,12 +315,12 @@ func TestReleaseThatOvertakesTheSetIsNoLoss(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		warm := p.NewLock("warm")
-		must(t, warm.TryLock(t.Context()))
+		must.Succeed(t, warm.TryLock(t.Context()))
 		synctest.Wait()
 		mustRelease(t, warm) // there are connections, and the scripts are known
 		p.links[2].Delay(bubble.ToServer, 100*time.Millisecond)
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		time.Sleep(10 * time.Millisecond)
 		p.links[2].Delay(bubble.ToServer, 0)
 		p.links[1].Cut()
@@ -339,7 +340,7 @@ func TestReleaseBeforeTheSetIsSentIsNoLoss(t *testing.T) {
 		p := w.instance(t, redlock.Config{})
 		p.links[2].Delay(bubble.Both, 10*time.Millisecond)
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		p.links[1].Cut()
 		err := l.Unlock(t.Context())
 		if q := quorumError(t, err); errors.Is(err, redlock.ErrLockLost) || q.Succeeded != 2 || q.NodeErrors[1] == nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -29,7 +30,7 @@ func testLossIsReported(t *testing.T, w world, sever func(*bubble.Link), after t
 	cfg := redlock.Config{Expiry: 10 * time.Second}
 	us, them := w.instance(t, cfg), w.instance(t, cfg)
 	l, successor := us.NewLock("k", redlock.WithAutoRenew(3*time.Second)), them.NewLock("k")
-	must(t, l.TryLock(t.Context()))
+	must.Succeed(t, l.TryLock(t.Context()))
 	ctx, cancel := l.Context(t.Context())
 	defer cancel()
 	synctest.Wait()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -29,7 +30,7 @@ func TestRenewalInFlightIsBoundedByTheOldValidity(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{Expiry: 2 * time.Second, OperationTimeout: 5 * time.Second})
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		until := l.ValidUntil()
 		time.Sleep(time.Second)
 		p.each(func(l *bubble.Link) { l.Drop(bubble.ToClient) }) // the servers renew, and nobody hears of it
@@ -48,7 +49,7 @@ func TestLeaseWithoutRenewalEnds(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		l := w.instance(t, redlock.Config{Expiry: 10 * time.Second}).NewLock("k")
 		begin := time.Now()
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		ctx, cancel := l.Context(t.Context())
 		defer cancel()
 		if want := begin.Add(9898 * time.Millisecond); !l.ValidUntil().Equal(want) {
@@ -77,7 +78,7 @@ func TestLateShorterRenewalDoesNotOutdateTheHolder(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{Expiry: 10 * time.Second})
 		l := p.NewLock("k", redlock.WithRenewDeadline(9*time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		time.Sleep(time.Second)
 		// Given a renewal to two seconds in flight,
 		p.each(func(l *bubble.Link) { l.Delay(bubble.ToServer, 1500*time.Millisecond) })
@@ -125,7 +126,7 @@ func TestNextRenewalReportsADeletedKey(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, w world) {
 				l := w.instance(t, redlock.Config{Expiry: 10 * time.Second}).NewLock("k", redlock.WithAutoRenew(time.Second))
-				must(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.TryLock(t.Context()))
 				time.Sleep(1500 * time.Millisecond)
 				begin := time.Now()
 				act(w)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -18,7 +19,7 @@ func overTLS(t *testing.T) (*site, *redlock.Manager) {
 	s := &site{[]*redistest.Server{server}, []*redistest.Proxy{redistest.NewProxy(t, server.Addr())}}
 	m := s.manager(t, redlock.Config{Attempts: 1, OperationTimeout: 5 * time.Second}, func(o *redis.Options) { o.TLSConfig = server.TLS() })
 	for _, l := range []*redlock.Lock{m.NewLock("plain"), m.NewLock("fenced", redlock.WithFencingToken("other"))} { // loads the scripts
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		mustRelease(t, l)
 	}
 	return s, m
@@ -33,12 +34,12 @@ func TestRepeatedAcquisitionKeepsItsTokenAndWrites(t *testing.T) {
 		return n
 	}
 	before := writes()
-	must(t, m.NewLock("once", redlock.WithFencingToken("once-counter")).TryLock(t.Context()))
+	must.Succeed(t, m.NewLock("once", redlock.WithFencingToken("once-counter")).TryLock(t.Context()))
 	once := writes() - before
 
 	l := m.NewLock("k", redlock.WithFencingToken("counter"))
 	s.proxies[0].CutOnReply("")
-	must(t, l.TryLock(t.Context()))
+	must.Succeed(t, l.TryLock(t.Context()))
 	s.wantCuts(t)
 	if twice := writes() - before - once; l.FencingToken() != 1 || twice != once+1 {
 		t.Errorf("token %d after %d writes, want 1 after %d: WAIT needs one of the second copy", l.FencingToken(), twice, once+1)
@@ -59,7 +60,7 @@ func TestRepeatedReleaseIsNoLoss(t *testing.T) {
 	t.Parallel()
 	s, m := overTLS(t)
 	l := m.NewLock("k")
-	must(t, l.TryLock(t.Context()))
+	must.Succeed(t, l.TryLock(t.Context()))
 	s.proxies[0].CutOnReply("")
 	if err := l.Unlock(t.Context()); !errors.Is(err, redlock.ErrInconclusive) || errors.Is(err, redlock.ErrLockLost) {
 		t.Errorf("the error is %v", err)
@@ -72,11 +73,11 @@ func TestLateCopyOfARepeatedSetIsUndone(t *testing.T) {
 	t.Parallel()
 	s, m := overTLS(t)
 	admin, l := s.servers[0].Client(), m.NewLock("k")
-	must(t, admin.ClientKillByFilter(t.Context(), "TYPE", "normal").Err())
-	must(t, l.TryLock(t.Context()))
+	must.Succeed(t, admin.ClientKillByFilter(t.Context(), "TYPE", "normal").Err())
+	must.Succeed(t, l.TryLock(t.Context()))
 	value := s.at(t, 0, "k")
 	mustRelease(t, l)
-	must(t, admin.Set(t.Context(), "k", value, time.Minute).Err())
+	must.Succeed(t, admin.Set(t.Context(), "k", value, time.Minute).Err())
 	s.wantFree(t, "k", 20*time.Second)
 }
 
@@ -86,9 +87,9 @@ func TestRepeatedReleaseEndsNoLockDelay(t *testing.T) {
 	s, m := overTLS(t)
 	admin := s.servers[0].Client()
 	a, _ := delayed(m)
-	must(t, a.TryLock(t.Context()))
-	must(t, admin.Del(t.Context(), "k", "k:timer").Err())
-	must(t, admin.ClientKillByFilter(t.Context(), "TYPE", "normal").Err())
+	must.Succeed(t, a.TryLock(t.Context()))
+	must.Succeed(t, admin.Del(t.Context(), "k", "k:timer").Err())
+	must.Succeed(t, admin.ClientKillByFilter(t.Context(), "TYPE", "normal").Err())
 	_ = a.Unlock(t.Context())
 	if err := a.TryLock(t.Context()); redlock.DelayOf(err) == 0 {
 		t.Errorf("the error is %v", err)

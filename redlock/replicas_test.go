@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -15,9 +17,9 @@ import (
 func follow(t *testing.T, replica, primary *redistest.Server) {
 	t.Helper()
 	host, port, _ := net.SplitHostPort(primary.Addr())
-	must(t, replica.Client().ReplicaOf(t.Context(), host, port).Err())
-	must(t, primary.Client().Set(t.Context(), "mark", primary.Addr(), 0).Err())
-	eventually(t, 30*time.Second, "the replica follows", func() bool { return replica.Client().Get(t.Context(), "mark").Val() == primary.Addr() })
+	must.Succeed(t, replica.Client().ReplicaOf(t.Context(), host, port).Err())
+	must.Succeed(t, primary.Client().Set(t.Context(), "mark", primary.Addr(), 0).Err())
+	wait.For(t, "the replica follows", func() bool { return replica.Client().Get(t.Context(), "mark").Val() == primary.Addr() })
 }
 
 // The second replica confirms the old primary's renewals for longer than a TTL after the promotion, and then the new primary's
@@ -32,13 +34,13 @@ func TestNewPrimaryHoldsOffFromItsFirstConfirmedWrite(t *testing.T) {
 	b, _ := delayed(manager(t, []redlock.Node{dial(t, s[1].Addr())}, cfg))
 	ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
 	defer cancel()
-	must(t, a.Lock(ctx))
-	must(t, s[1].Client().ReplicaOf(ctx, "NO", "ONE").Err())
+	must.Succeed(t, a.Lock(ctx))
+	must.Succeed(t, s[1].Client().ReplicaOf(ctx, "NO", "ONE").Err())
 	acquired := make(chan error, 1)
 	async(t, func() { acquired <- b.Lock(ctx) })
 	time.Sleep(cfg.Expiry + time.Second)
 	follow(t, s[2], s[1])
-	must(t, <-acquired)
+	must.Succeed(t, <-acquired)
 	if a.Held() || !strings.Contains(a.Err().Error(), "0 replicas confirmed") {
 		t.Errorf("the first holder's error is %v", a.Err())
 	}

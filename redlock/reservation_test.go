@@ -12,6 +12,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/memredis"
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -23,18 +24,18 @@ func TestReservationOnAFarNodeEndsWithTheHandover(t *testing.T) {
 		b, _ := delayed(w.instance(t, redlock.Config{}).Manager, redlock.WithIdentity("b"), redlock.WithAutoRenew(time.Second))
 		c, _ := delayed(third.Manager, redlock.WithIdentity("c"))
 		wantLockAfter(t, a, 0)
-		must(t, first.RequestHandover(t.Context(), "k", "b"))
+		must.Succeed(t, first.RequestHandover(t.Context(), "k", "b"))
 		synctest.Wait()
 		first.links[2].Delay(bubble.Both, 20*time.Millisecond)
 		mustRelease(t, a)
-		must(t, b.TryLock(t.Context()))
+		must.Succeed(t, b.TryLock(t.Context()))
 		time.Sleep(5 * time.Second)
 		if timer, _ := w[2].Get("k:timer"); strings.HasPrefix(timer, "for:") {
 			t.Errorf("the far node has %q for %v", timer, w[2].TTL("k:timer"))
 		}
 		mustRelease(t, b)
 		third.links[0].Cut()
-		must(t, c.TryLock(t.Context()))
+		must.Succeed(t, c.TryLock(t.Context()))
 	})
 }
 
@@ -44,10 +45,10 @@ func TestReservationThatAnOlderReleaseHasExtendedIsDropped(t *testing.T) {
 		wantLockAfter(t, l, 0)
 		mustRelease(t, l)
 		for _, s := range w {
-			must(t, s.Set("k:timer", "for:b"))
+			must.Succeed(t, s.Set("k:timer", "for:b"))
 			s.SetTTL("k:timer", 720*time.Hour)
 		}
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/go-logr/logr/funcr"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -149,7 +150,7 @@ func TestTokenOfALeaseIsNotQuotedAsACounter(t *testing.T) {
 	onBoth(t, func(t *testing.T, c *redis.Client) {
 		m := manager(t, []redlock.Node{c}, redlock.Config{})
 		other := m.NewLock(redistest.Key(t))
-		must(t, other.TryLock(t.Context()))
+		must.Succeed(t, other.TryLock(t.Context()))
 		token := c.Get(t.Context(), other.Key()).Val()
 		_, err := m.LastToken(t.Context(), other.Key())
 		for _, err := range []error{err, m.NewLock(redistest.Key(t), redlock.WithFencingToken(other.Key())).TryLock(t.Context())} {

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -26,7 +27,7 @@ func TestSlowAnswersCostNoLease(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, w world) {
 				p := w.instance(t, redlock.Config{Expiry: 15 * time.Second})
 				l := p.NewLock("k", redlock.WithAutoRenew(2*time.Second), redlock.WithRenewDeadline(10*time.Second))
-				must(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.TryLock(t.Context()))
 				time.Sleep(3 * time.Second)
 				p.answerAfter(delay)
 				for range 120 {
@@ -47,8 +48,8 @@ func TestLateConfirmationDoesNotOutlastAShorterRenewal(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		l := p.NewLock("k", redlock.WithRenewDeadline(20*time.Second))
-		must(t, l.TryLock(t.Context()))
-		must(t, l.Extend(t.Context(), 30*time.Second)) // the servers know the script
+		must.Succeed(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.Extend(t.Context(), 30*time.Second)) // the servers know the script
 		time.Sleep(time.Second)
 		p.answerAfter(time.Second)
 		for _, ttl := range []time.Duration{30 * time.Second, 5 * time.Second} {
@@ -67,7 +68,7 @@ func TestLateRefusalEndsTheLease(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		l := p.NewLock("k", redlock.WithAutoRenew(2*time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		time.Sleep(3 * time.Second)
 		p.answerAfter(time.Second)
 		w.del("k")
@@ -88,9 +89,9 @@ func TestOnlyLocksWithALockDelayWaitForASlowRedis(t *testing.T) {
 		wantIs(t, err, redlock.ErrInconclusive) // nothing has shown yet that the servers live
 		time.Sleep(5 * time.Second)
 
-		must(t, p.Probe(t.Context(), "k", "counter"))
-		must(t, l.TryLock(t.Context()))
-		must(t, l.Store(t.Context(), "value", "v", 0))
+		must.Succeed(t, p.Probe(t.Context(), "k", "counter"))
+		must.Succeed(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.Store(t.Context(), "value", "v", 0))
 		mustRelease(t, l)
 
 		begin := time.Now()
@@ -107,7 +108,7 @@ func TestAcquisitionLeavesTimeForARenewalThatIsAsSlow(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{Expiry: 6 * time.Second})
 		l, witness := delayed(p.Manager, redlock.WithRenewDeadline(4*time.Second))
-		must(t, l.TryLock(t.Context())) // the servers know the scripts
+		must.Succeed(t, l.TryLock(t.Context())) // the servers know the scripts
 		mustRelease(t, l)
 		p.answerAfter(2500 * time.Millisecond)
 		_, _, _ = witness.Holder(t.Context(), time.Second) // its late answer shows that they are slow
@@ -136,7 +137,7 @@ func TestManyLeasesLeaveASilentServerForItsSuccessor(t *testing.T) {
 		var locks []*redlock.Lock
 		for i := range 100 {
 			locks = append(locks, m.NewLock(fmt.Sprint(i), redlock.WithAutoRenew(2*time.Second), redlock.WithRenewDeadline(10*time.Second)))
-			must(t, locks[i].TryLock(t.Context()))
+			must.Succeed(t, locks[i].TryLock(t.Context()))
 			time.Sleep(20 * time.Millisecond)
 		}
 		old.Silence()
@@ -145,7 +146,7 @@ func TestManyLeasesLeaveASilentServerForItsSuccessor(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
 		for _, l := range locks {
-			must(t, l.Err())
+			must.Succeed(t, l.Err())
 		}
 	})
 }

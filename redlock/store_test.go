@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -13,11 +14,11 @@ func TestLoadReturnsWhatTheLastHolderStored(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		ctx, p := t.Context(), w.instance(t, redlock.Config{})
 		lock := p.NewLock("lease", redlock.WithQuorumFencing("fence"))
-		must(t, lock.Lock(ctx))
-		must(t, lock.Store(ctx, "value", "first", time.Hour))
+		must.Succeed(t, lock.Lock(ctx))
+		must.Succeed(t, lock.Store(ctx, "value", "first", time.Hour))
 		synctest.Wait()
 		p.links[0].Cut()
-		must(t, lock.Store(ctx, "value", "second", 0))
+		must.Succeed(t, lock.Store(ctx, "value", "second", 0))
 		p.links[0].Mend()
 		for _, server := range w {
 			server.Del("lease")

@@ -8,6 +8,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -19,7 +20,7 @@ func TestAgreementDoesNotCountANodeThatKnowsAGreaterToken(t *testing.T) {
 		p := w.instance(t, redlock.Config{Attempts: 1})
 		p.warm(t)
 		w.raiseCounter(t, "f")
-		must(t, w[2].Set("f", "100"))
+		must.Succeed(t, w[2].Set("f", "100"))
 		p.links[2].Delay(bubble.ToServer, 20*time.Millisecond)
 		cutBeforeAgreement(w[0].Server(), p.links[0])
 		l := p.NewLock("k", redlock.WithQuorumFencing("f"))
@@ -39,7 +40,7 @@ func TestAgreementDoesNotTouchAnotherHoldersLease(t *testing.T) {
 		a, b := w.instance(t, redlock.Config{Attempts: 1}), w.instance(t, redlock.Config{Attempts: 1})
 		a.warm(t)
 		b.warm(t)
-		must(t, w[0].Set("f", "100"))
+		must.Succeed(t, w[0].Set("f", "100"))
 		b.links[0].Cut()
 		first, second := a.NewLock("k", redlock.WithQuorumFencing("f")), b.NewLock("k", redlock.WithQuorumFencing("f"))
 		a.each(func(l *bubble.Link) { l.Delay(bubble.ToServer, 10*time.Millisecond) })
@@ -47,7 +48,7 @@ func TestAgreementDoesNotTouchAnotherHoldersLease(t *testing.T) {
 		async(t, func() { wantIs(t, first.TryLock(t.Context()), redlock.ErrNotAcquired) })
 		time.Sleep(15 * time.Millisecond) // the first phase has been executed, the second is on its way
 		w.each(func(i int) { w[i].Del("k") })
-		must(t, second.TryLock(t.Context()))
+		must.Succeed(t, second.TryLock(t.Context()))
 		value, _ := w[1].Get("k")
 		time.Sleep(time.Second)
 		if v, _ := w[1].Get("k"); v != value || first.Held() || !second.Held() || second.FencingToken() != 2 {
@@ -75,13 +76,13 @@ func TestRepeatedAgreementIsTheSame(t *testing.T) {
 		if i%2 == 1 {
 			inScript, want = "This is the second round", want+10 // of the second round, because the nodes know a higher token
 			for _, srv := range s.servers {
-				must(t, srv.Client().Set(t.Context(), counter, want-1, 0).Err())
+				must.Succeed(t, srv.Client().Set(t.Context(), counter, want-1, 0).Err())
 			}
 		}
 		for _, p := range s.proxies {
 			p.CutOnReply(inScript)
 		}
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		if last = l.FencingToken(); last != want {
 			t.Errorf("token %d, want %d", last, want)
 		}

@@ -4,7 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -14,16 +16,16 @@ func TestFlushedScriptsAreLoadedAgain(t *testing.T) {
 		l := m.NewLock(redistest.Key(t), redlock.WithAutoRenew(20*time.Millisecond), redlock.WithMetadata("m"))
 		flush := func() {
 			for _, srv := range s.servers {
-				must(t, srv.Client().ScriptFlush(t.Context()).Err())
+				must.Succeed(t, srv.Client().ScriptFlush(t.Context()).Err())
 			}
 		}
 		for range 3 {
 			flush()
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			flush()
 			time.Sleep(60 * time.Millisecond)
 			flush()
-			must(t, l.Extend(t.Context(), 20*time.Second))
+			must.Succeed(t, l.Extend(t.Context(), 20*time.Second))
 			flush()
 			if _, held, err := m.Holder(t.Context(), l.Key()); !held || err != nil {
 				t.Error(held, err)
@@ -38,18 +40,18 @@ func TestNodeThatRestartsEmptyGetsTheLeaseBack(t *testing.T) {
 	// Given a lease that is renewed,
 	s := newSite(t, 3)
 	l := s.manager(t, redlock.Config{Expiry: 5 * time.Second}).NewLock(redistest.Key(t), redlock.WithAutoRenew(100*time.Millisecond), redlock.WithMetadata("m"))
-	must(t, l.TryLock(t.Context()))
+	must.Succeed(t, l.TryLock(t.Context()))
 	value := s.awaitOnAll(t, l.Key())
 	// when one server restarts without data,
 	s.servers[1].RestartEmpty()
 	// then it soon has the lease again, with its value and a TTL,
-	eventually(t, 3*time.Second, "the lease is back", func() bool { return s.at(t, 1, l.Key()) == value })
+	wait.For(t, "the lease is back", func() bool { return s.at(t, 1, l.Key()) == value })
 	if ttl := s.servers[1].Client().PTTL(t.Context(), l.Key()).Val(); ttl < 3*time.Second || ttl > 5*time.Second {
 		t.Errorf("its TTL is %v", ttl)
 	}
 	// the holder is not affected, and another server may fail.
 	s.servers[0].RestartEmpty()
-	eventually(t, 3*time.Second, "the lease is back", func() bool { return s.at(t, 0, l.Key()) == value })
+	wait.For(t, "the lease is back", func() bool { return s.at(t, 0, l.Key()) == value })
 	if !l.Held() || isLost(l) {
 		t.Error("the lease is lost")
 	}
@@ -60,7 +62,7 @@ func TestNodeThatRestartsEmptyGetsTheLeaseBack(t *testing.T) {
 func TestMajorityThatRestartsEmptyIsALoss(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
 		l := s.manager(t, redlock.Config{Expiry: 5 * time.Second}).NewLock(redistest.Key(t), redlock.WithAutoRenew(100*time.Millisecond))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		majority := s.servers[:len(s.servers)/2+1]
 		for _, srv := range majority {
 			srv.Kill()
@@ -88,7 +90,7 @@ func TestMajorityThatRestartsEmptyIsALoss(t *testing.T) {
 func TestPausedServerDoesNotLoseTheLease(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
 		l := s.manager(t, redlock.Config{Expiry: 10 * time.Second, OperationTimeout: 500 * time.Millisecond}).NewLock(redistest.Key(t), redlock.WithAutoRenew(50*time.Millisecond))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		for _, srv := range s.servers {
 			srv.Stop()
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/go-logr/logr/funcr"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -24,7 +25,7 @@ func TestCloseWaitsForTheLogOfALoss(t *testing.T) {
 			slow := funcr.New(func(string, string) { time.Sleep(writing); written.Add(1) }, funcr.Options{})
 			p := w.instance(t, redlock.Config{Logger: slow})
 			l := p.NewLock("k")
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			<-l.Lost()
 			time.Sleep(time.Millisecond)
 			if got := fmt.Sprintf("%v, %d written", p.Close(), written.Load()); got != want {
@@ -52,7 +53,7 @@ func TestSlowLoggerDelaysNoOtherLoss(t *testing.T) {
 				opts = append(opts, redlock.WithAutoRenew(3*time.Second))
 			}
 			l := p.NewLock(key, opts...)
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			lost[key] = l.Lost()
 		}
 		want := func(keys ...string) {
@@ -84,13 +85,13 @@ func TestEndOfAnOldTermLeavesTheNewOne(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, w world) {
 				l := w.instance(t, redlock.Config{Expiry: 10 * time.Second}).NewLock("k", opts...)
-				must(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.TryLock(t.Context()))
 				first := l.Lost()
 				synctest.Wait()
-				must(t, l.Unlock(t.Context()))
+				must.Succeed(t, l.Unlock(t.Context()))
 				time.Sleep(3 * time.Second)
-				must(t, l.TryLock(t.Context()))
-				must(t, l.Extend(t.Context(), 2*time.Minute))
+				must.Succeed(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.Extend(t.Context(), 2*time.Minute))
 				time.Sleep(time.Minute)
 				if !l.Held() || isLost(l) {
 					t.Error("the second lease is lost")
@@ -111,13 +112,13 @@ func TestNothingIsHeldFromTheStartOfUnlock(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
 		ctx, cancel := l.Context(t.Context())
 		defer cancel()
 		p.each(func(l *bubble.Link) { l.Delay(bubble.ToServer, 100*time.Millisecond) })
 		var wg sync.WaitGroup
-		wg.Go(func() { must(t, l.Unlock(t.Context())) })
+		wg.Go(func() { must.Succeed(t, l.Unlock(t.Context())) })
 		time.Sleep(50 * time.Millisecond) // on its way
 		if w.holding("k") != len(w) {
 			t.Fatal("it has been released")
@@ -135,11 +136,11 @@ func TestUnlockWaitsForTheMajority(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
 		p.links[1].Delay(bubble.ToServer, 100*time.Millisecond)
 		p.links[2].Delay(bubble.ToServer, 110*time.Millisecond)
-		must(t, l.Unlock(t.Context()))
+		must.Succeed(t, l.Unlock(t.Context()))
 		if n := w.holding("k"); n > 1 {
 			t.Errorf("the lease is on %d servers", n)
 		}
@@ -151,16 +152,16 @@ func TestUnlockWaitsForNodesThatAreNearlyAsFast(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
-		must(t, l.Unlock(t.Context())) // the scripts are known
+		must.Succeed(t, l.Unlock(t.Context())) // the scripts are known
 		for _, ways := range [][]time.Duration{{0, 0, 4 * time.Millisecond}, {20 * time.Millisecond, 20 * time.Millisecond, 35 * time.Millisecond}} {
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			time.Sleep(time.Second)
 			for i, way := range ways {
 				p.links[i].Delay(bubble.ToServer, way)
 			}
-			must(t, l.Unlock(t.Context()))
+			must.Succeed(t, l.Unlock(t.Context()))
 			w.wantFree(t, "k")
 		}
 	})

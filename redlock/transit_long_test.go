@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -41,10 +42,10 @@ func TestShortRenewalThatArrivesVeryLateEndsNoLease(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		us, them := w.instance(t, redlock.Config{}), w.instance(t, redlock.Config{Attempts: 1})
 		l := us.NewLock("k", redlock.WithAutoRenew(10*time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
 		us.links[0].Delay(bubble.ToServer, 45*time.Second)
-		must(t, l.Extend(t.Context(), 2*time.Second))
+		must.Succeed(t, l.Extend(t.Context(), 2*time.Second))
 		us.links[0].Delay(bubble.ToServer, 0)
 		time.Sleep(21 * time.Second)
 		us.links[2].Silence()

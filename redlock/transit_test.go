@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -33,7 +34,7 @@ func (w world) reconnecting(t *testing.T, i int) (c *redis.Client, old, fresh *b
 func use(t *testing.T, m *redlock.Manager) {
 	t.Helper()
 	l := m.NewLock("warm")
-	must(t, l.TryLock(t.Context()))
+	must.Succeed(t, l.TryLock(t.Context()))
 	time.Sleep(time.Second)
 	mustRelease(t, l)
 	time.Sleep(time.Second)
@@ -104,7 +105,7 @@ func TestSetThatArrivesAfterTheReleaseOfARestoredLeaseIsUndone(t *testing.T) {
 		old.Hold(bubble.ToServer)
 		fresh.Cut()
 		l := m.NewLock("k", redlock.WithAutoRenew(10*time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		time.Sleep(35 * time.Second)
 		fresh.Mend()
 		time.Sleep(10 * time.Second)
@@ -127,7 +128,7 @@ func TestExpiredKeyOfAnEarlierAttemptIsNotBlamed(t *testing.T) {
 		wantIs(t, p.NewLock("k").TryLock(t.Context()), redlock.ErrNotAcquired)
 		p.links[0].Mend() // the SET is lost, which the Manager cannot know
 		time.Sleep(40 * time.Second)
-		must(t, w.instance(t, redlock.Config{}).NewLock("k").TryLock(t.Context()))
+		must.Succeed(t, w.instance(t, redlock.Config{}).NewLock("k").TryLock(t.Context()))
 		if q := quorumError(t, p.NewLock("k").TryLock(t.Context())); !q.Contended() || len(q.NodeErrors) > 0 {
 			t.Errorf("the error is %v", q)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -43,7 +44,7 @@ func TestReleaseOfUnknownOutcomeIsSettled(t *testing.T) {
 		p := w.instance(t, redlock.Config{Expiry: time.Hour})
 		p.warmUp(t)
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
 		asked := w.answerReleases("k", 4)
 		wantIs(t, l.Unlock(t.Context()), redlock.ErrLockLost)
@@ -69,7 +70,7 @@ func TestReleaseThatIsNeverAnsweredIsSettled(t *testing.T) {
 			nodes, links = append(nodes, link.Client(t, withReadTimeout(-1))), append(links, link)
 		}
 		l := manager(t, nodes, redlock.Config{Expiry: 30 * time.Minute}).NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait() // until it is on every node
 		for _, link := range links {
 			link.Delay(bubble.ToServer, 20*time.Minute)
@@ -93,7 +94,7 @@ func TestLostReplyAfterContentionIsNotContention(t *testing.T) {
 	m := manager(t, []redlock.Node{node}, redlock.Config{Attempts: 1, OperationTimeout: ot})
 	key := redistest.Key(t)
 	holder, l := m.NewLock(key), m.NewLock(key)
-	must(t, holder.TryLock(t.Context()))
+	must.Succeed(t, holder.TryLock(t.Context()))
 	for range 2 {
 		if q := quorumError(t, l.TryLock(t.Context())); !q.Contended() {
 			t.Fatal(q)
@@ -116,7 +117,7 @@ func TestKeyOfAnEarlierAttemptIsNoContention(t *testing.T) {
 		us, them := w.instance(t, redlock.Config{Attempts: 1}), w.instance(t, redlock.Config{Attempts: 1})
 		us.warmUp(t)
 		l := us.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
 		w.answerReleases("k", 3)
 		wantIs(t, l.Unlock(t.Context()), redlock.ErrLockLost)
@@ -134,7 +135,7 @@ func TestKeyOfAnEarlierAttemptIsNoContention(t *testing.T) {
 			t.Errorf("the error of another process is %v", q)
 		}
 		time.Sleep(time.Minute)
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		mustRelease(t, l)
 	})
 }
@@ -165,7 +166,7 @@ func TestReleaseExecutedBeforeTheSet(t *testing.T) {
 func TestRefusedAcquisitionCostsOneCommand(t *testing.T) {
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
 		holder, p := w.instance(t, redlock.Config{}).NewLock("k"), w.instance(t, redlock.Config{Attempts: 1})
-		must(t, holder.TryLock(t.Context()))
+		must.Succeed(t, holder.TryLock(t.Context()))
 		p.warmUp(t)
 		var commands atomic.Int64
 		w[0].Server().SetPreHook(func(_ *server.Peer, cmd string, _ ...string) bool {
@@ -191,18 +192,18 @@ func TestRefusedAcquisitionCostsOneCommand(t *testing.T) {
 func TestReleaseByAUserWithoutChannels(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
 		for _, srv := range s.servers {
-			must(t, srv.Client().ACLSetUser(t.Context(), "quiet", "on", ">secret", "~*", "resetchannels", "+@all").Err())
+			must.Succeed(t, srv.Client().ACLSetUser(t.Context(), "quiet", "on", ">secret", "~*", "resetchannels", "+@all").Err())
 		}
 		var nodes []redlock.Node
 		for _, srv := range s.servers {
 			nodes = append(nodes, dial(t, srv.Addr(), asUser("quiet", "secret")))
 		}
 		l := manager(t, nodes, redlock.Config{}).NewLock(redistest.Key(t))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		mustRelease(t, l)
 		s.wantFree(t, l.Key(), time.Second) // the script is known by now
 		before := calls(t, s.servers[0], "evalsha")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		s.awaitOnAll(t, l.Key()) // a release that overtakes the SET is repeated
 		mustRelease(t, l)
 		s.wantFree(t, l.Key(), time.Second)

@@ -16,7 +16,9 @@ import (
 	"github.com/go-logr/logr/funcr"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -123,8 +125,8 @@ func TestVerifyIndependence(t *testing.T) {
 		[]string{"node 1", "as node 0"}, []string{"node 2", "as node 0"}, []string{"node 2", "as node 1"})
 
 	host, port, err := net.SplitHostPort(a.Addr())
-	must(t, err)
-	must(t, b.Client().ReplicaOf(t.Context(), host, port).Err())
+	must.Succeed(t, err)
+	must.Succeed(t, b.Client().ReplicaOf(t.Context(), host, port).Err())
 	wantFaults(t, manager(t, connect(t, a, b, c), redlock.Config{}).Verify(t.Context()),
 		[]string{"node 1", "replica of " + a.Addr(), "primary"})
 	wantFaults(t, manager(t, connect(t, b), redlock.Config{}).Verify(t.Context()),
@@ -144,17 +146,17 @@ func newCluster(t *testing.T, n int) []*redistest.Server {
 	}
 	ctx := t.Context()
 	for i, s := range servers {
-		must(t, s.Client().ClusterAddSlotsRange(ctx, i*16384/n, (i+1)*16384/n-1).Err())
-		must(t, s.Client().Do(ctx, "CLUSTER", "SET-CONFIG-EPOCH", i+1).Err())
+		must.Succeed(t, s.Client().ClusterAddSlotsRange(ctx, i*16384/n, (i+1)*16384/n-1).Err())
+		must.Succeed(t, s.Client().Do(ctx, "CLUSTER", "SET-CONFIG-EPOCH", i+1).Err())
 	}
 	for _, s := range servers[1:] {
 		host, port, err := net.SplitHostPort(s.Addr())
-		must(t, err)
+		must.Succeed(t, err)
 		bus := s.Client().ConfigGet(ctx, "cluster-port").Val()["cluster-port"]
-		must(t, servers[0].Client().Do(ctx, "CLUSTER", "MEET", host, port, bus).Err())
+		must.Succeed(t, servers[0].Client().Do(ctx, "CLUSTER", "MEET", host, port, bus).Err())
 	}
 	for _, s := range servers {
-		eventually(t, 20*time.Second, "the cluster is whole", func() bool {
+		wait.For(t, "the cluster is whole", func() bool {
 			return strings.Contains(s.Client().ClusterInfo(ctx).Val(), "cluster_state:ok")
 		})
 	}
@@ -184,7 +186,7 @@ func TestVerifyCluster(t *testing.T) {
 
 	// The guard reads the uptime of the primary that has the key.
 	guarded := manager(t, []redlock.Node{cluster}, redlock.Config{Expiry: time.Second, OperationTimeout: time.Second, RestartGuard: true, Attempts: 1})
-	eventually(t, 20*time.Second, "a guarded lease is granted", func() bool {
+	wait.For(t, "a guarded lease is granted", func() bool {
 		l := guarded.NewLock("k")
 		return l.TryLock(t.Context()) == nil && l.Unlock(t.Context()) == nil
 	})
@@ -257,7 +259,7 @@ func TestVerifyReportsNodesThatDoNotAnswer(t *testing.T) {
 		t.Errorf("ended %v after its start, ctx after 20ms", d)
 	}
 	s.proxies[1].Release(redistest.ToClient)
-	must(t, m.Close())
+	must.Succeed(t, m.Close())
 	wantIs(t, m.Verify(t.Context()), redlock.ErrClosed)
 
 	s.servers[2].Kill()
@@ -268,7 +270,7 @@ func TestVerifyReportsNodesThatDoNotAnswer(t *testing.T) {
 func TestVerifyWithoutPermissions(t *testing.T) {
 	s := redistest.Start(t) // without persistence
 	for user, rights := range map[string][]string{"nobody": {"+eval"}, "informed": {"+info", "+eval"}, "unscripted": {"+info"}} {
-		must(t, s.Client().ACLSetUser(t.Context(), user, append([]string{"on", ">secret", "~*"}, rights...)...).Err())
+		must.Succeed(t, s.Client().ACLSetUser(t.Context(), user, append([]string{"on", ">secret", "~*"}, rights...)...).Err())
 	}
 	as := func(user, password string) redlock.Node {
 		c := redis.NewClient(&redis.Options{Addr: s.Addr(), Username: user, Password: password})
@@ -350,7 +352,7 @@ func TestVerifyNamesWhatReplicaAcksLacks(t *testing.T) {
 	m := manager(t, connect(t, s), redlock.Config{Volatile: true, ReplicaAcks: 1, OperationTimeout: 5 * time.Second})
 	tooFew := []string{"ReplicaAcks is 1", "replicas is 0"}
 	wantFaults(t, m.Verify(t.Context()), tooFew)
-	must(t, s.Client().ACLSetUser(t.Context(), "default", "-wait").Err())
+	must.Succeed(t, s.Client().ACLSetUser(t.Context(), "default", "-wait").Err())
 	wantFaults(t, m.Verify(t.Context()), []string{"refuses WAIT", "+wait"}, tooFew)
 }
 
@@ -361,7 +363,7 @@ func TestInspectJudgesASentinelClient(t *testing.T) {
 	t.Cleanup(func() { _ = c.Close() })
 	cfg := redlock.Config{Volatile: true, OperationTimeout: 5 * time.Second}
 	open, err := manager(t, []redlock.Node{c}, cfg).Inspect(t.Context())
-	must(t, errors.Join(append(open.Faults, err)...))
+	must.Succeed(t, errors.Join(append(open.Faults, err)...))
 	wantFaults(t, errors.Join(open.Risks...), []string{"cut off", "set it to 1"})
 	cfg.ReplicaAcks = 1
 	v, err := manager(t, []redlock.Node{c}, cfg).Inspect(t.Context())
@@ -372,7 +374,7 @@ func TestInspectJudgesASentinelClient(t *testing.T) {
 
 func TestAnnounceNamesARefusedTime(t *testing.T) {
 	s := redistest.Start(t)
-	must(t, s.Client().ACLSetUser(t.Context(), "default", "-time").Err())
+	must.Succeed(t, s.Client().ACLSetUser(t.Context(), "default", "-time").Err())
 	m := manager(t, connect(t, s), redlock.Config{OperationTimeout: 5 * time.Second})
 	_, err := m.NewMembership("group").Announce(t.Context(), "", time.Minute, false)
 	if err == nil || !strings.Contains(err.Error(), "shards need TIME") {

@@ -11,6 +11,7 @@ import (
 	"github.com/alicebob/miniredis/v2/server"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -59,13 +60,13 @@ func TestRenewalsDoNotAskTheGuard(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		u := w.answerUptimes()
 		l := w.instance(t, redlock.Config{RestartGuard: true}).NewLock("k", redlock.WithAutoRenew(time.Second))
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
 		if n := u.count(); n != len(w) {
 			t.Errorf("%d questions on %d nodes", n, len(w))
 		}
 		time.Sleep(time.Minute)
-		must(t, l.Extend(t.Context(), time.Minute))
+		must.Succeed(t, l.Extend(t.Context(), time.Minute))
 		if n := u.count(); n != len(w) {
 			t.Errorf("%d questions on %d nodes, after renewals", n, len(w))
 		}
@@ -81,13 +82,13 @@ func TestNodeThatHasLostTheLeaseGetsItBackAtOnce(t *testing.T) {
 				p := w.instance(t, redlock.Config{})
 				p.warmUp(t)
 				l := p.NewLock("k")
-				must(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.TryLock(t.Context()))
 				synctest.Wait()
 				w[1].Del("k")
 				for _, i := range slow {
 					p.links[i].Delay(bubble.ToServer, 10*time.Millisecond)
 				}
-				must(t, l.Extend(t.Context(), time.Minute))
+				must.Succeed(t, l.Extend(t.Context(), time.Minute))
 				time.Sleep(100 * time.Millisecond)
 				if ttl := w[1].TTL("k"); ttl < 59*time.Second {
 					t.Errorf("it has it for %v", ttl)
@@ -107,16 +108,16 @@ func TestRenewalOfANodeThatWasGivenTheLeaseIsGuarded(t *testing.T) {
 		p := w.instance(t, redlock.Config{RestartGuard: true, Expiry: ttl})
 		p.warmUp(t)
 		l := p.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait()
 		w[1].FlushAll()
 		u.setReply(1, "0 bbbb")
-		must(t, l.Extend(t.Context(), ttl))
+		must.Succeed(t, l.Extend(t.Context(), ttl))
 		synctest.Wait()
 		if !w[1].Exists("k") {
 			t.Fatal("it is not given the lease")
 		}
-		must(t, l.Extend(t.Context(), ttl)) // with the two others
+		must.Succeed(t, l.Extend(t.Context(), ttl)) // with the two others
 		p.links[0].Cut()
 		err := l.Extend(t.Context(), ttl)
 		wantIs(t, err, redlock.ErrLockLost)
@@ -126,14 +127,14 @@ func TestRenewalOfANodeThatWasGivenTheLeaseIsGuarded(t *testing.T) {
 		p.links[0].Mend()
 		time.Sleep(ttl + 2*time.Second)
 
-		must(t, l.TryLock(t.Context())) // node 1 has been up for long enough by now, and says so
+		must.Succeed(t, l.TryLock(t.Context())) // node 1 has been up for long enough by now, and says so
 		synctest.Wait()
 		w[1].FlushAll()
 		u.setReply(1, "100 bbbb")
-		must(t, l.Extend(t.Context(), ttl))
+		must.Succeed(t, l.Extend(t.Context(), ttl))
 		synctest.Wait()
 		p.links[0].Cut()
-		must(t, l.Extend(t.Context(), ttl))
+		must.Succeed(t, l.Extend(t.Context(), ttl))
 		p.links[0].Mend()
 		_ = l.Unlock(t.Context())
 		time.Sleep(ttl)
@@ -150,7 +151,7 @@ func TestGuardDistinguishesThePrimariesOfACluster(t *testing.T) {
 		m := manager(t, []redlock.Node{c}, redlock.Config{RestartGuard: true})
 		for _, key := range []string{"a", "b", "c", "d"} { // on both of them
 			l := m.NewLock(key)
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			mustRelease(t, l)
 		}
 	})
@@ -168,7 +169,7 @@ func TestAttemptThatTheGuardEndsDelaysNoWaiter(t *testing.T) {
 		defer cancel()
 		async(t, func() { wantIs(t, a.NewLock("k").Lock(ctx), context.DeadlineExceeded) })
 		time.Sleep(5 * time.Second)
-		got := wait(t, b.NewLock("k"))
+		got := startWaiter(t, b.NewLock("k"))
 		time.Sleep(36 * time.Second) // a has left
 		w.wantFree(t, "k")
 		u.setReply(0, "1000 aaaa")

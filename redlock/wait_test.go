@@ -12,12 +12,14 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// wait runs Lock in the background. The channel receives the time of its success.
-func wait(t *testing.T, l *redlock.Lock) <-chan time.Time {
+// startWaiter runs Lock in the background. The channel receives the time of its success.
+func startWaiter(t *testing.T, l *redlock.Lock) <-chan time.Time {
 	t.Helper()
 	got := make(chan time.Time, 1)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -33,7 +35,7 @@ func wait(t *testing.T, l *redlock.Lock) <-chan time.Time {
 	return got
 }
 
-// awaitAcquired waits for the result of wait.
+// awaitAcquired waits for the result of startWaiter.
 func awaitAcquired(t *testing.T, got <-chan time.Time, within time.Duration) time.Time {
 	t.Helper()
 	select {
@@ -49,8 +51,8 @@ func TestWaiterIsWokenByTheRelease(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		holder, waiter := w.instance(t, redlock.Config{}).NewLock("k"), w.instance(t, redlock.Config{}).NewLock("k")
 		for range 5 {
-			must(t, holder.TryLock(t.Context()))
-			got := wait(t, waiter)
+			must.Succeed(t, holder.TryLock(t.Context()))
+			got := startWaiter(t, waiter)
 			time.Sleep(7 * time.Second)
 			released := time.Now()
 			mustRelease(t, holder)
@@ -68,8 +70,8 @@ func TestWaiterIsWokenByAReleaseOnRealServers(t *testing.T) {
 		holder, waiter := s.manager(t, redlock.Config{}).NewLock(key), s.manager(t, redlock.Config{}).NewLock(key)
 		best := time.Hour
 		for range 5 {
-			must(t, holder.TryLock(t.Context()))
-			got := wait(t, waiter)
+			must.Succeed(t, holder.TryLock(t.Context()))
+			got := startWaiter(t, waiter)
 			time.Sleep(50 * time.Millisecond)
 			released := time.Now()
 			mustRelease(t, holder)
@@ -85,8 +87,8 @@ func TestWaiterIsWokenByAReleaseOnRealServers(t *testing.T) {
 func TestWaiterSendsNothingWhileItWaits(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		holder, waiter := w.instance(t, redlock.Config{}).NewLock("k"), w.instance(t, redlock.Config{}).NewLock("k")
-		must(t, holder.TryLock(t.Context()))
-		got := wait(t, waiter)
+		must.Succeed(t, holder.TryLock(t.Context()))
+		got := startWaiter(t, waiter)
 		time.Sleep(time.Second)
 		synctest.Wait()
 		sent := w.commands()
@@ -103,12 +105,12 @@ func TestWaiterSendsNothingWhileItWaits(t *testing.T) {
 func TestWaitersDoNotWakeEachOther(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		holder := w.instance(t, redlock.Config{}).NewLock("k")
-		must(t, holder.TryLock(t.Context()))
+		must.Succeed(t, holder.TryLock(t.Context()))
 		synctest.Wait()
 		w[2].Del("k")
 		var waiting []<-chan time.Time
 		for range 3 {
-			waiting = append(waiting, wait(t, w.instance(t, redlock.Config{}).NewLock("k")))
+			waiting = append(waiting, startWaiter(t, w.instance(t, redlock.Config{}).NewLock("k")))
 		}
 		time.Sleep(time.Second)
 		synctest.Wait()
@@ -152,9 +154,9 @@ func TestWaiterThatMissesTheReleaseAcquiresWhenTheTTLEnds(t *testing.T) {
 				holder, waiter := w.instance(t, cfg), w.instance(t, cfg).NewLock("k")
 				begin := time.Now()
 				l := holder.NewLock("k")
-				must(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.TryLock(t.Context()))
 				holder.each((*bubble.Link).Cut)
-				got := wait(t, waiter)
+				got := startWaiter(t, waiter)
 				time.Sleep(3 * time.Second)
 				lose(t, w, l)
 				if d := awaitAcquired(t, got, time.Minute).Sub(begin); d < 10*time.Second || d > 10*time.Second+20*time.Millisecond {
@@ -179,7 +181,7 @@ func (r releaser) Subscribe(ctx context.Context, channels ...string) *redis.PubS
 func TestReleaseBetweenTheFailedTryAndTheSubscriptionIsNotMissed(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		holder := w.instance(t, redlock.Config{}).NewLock("k")
-		must(t, holder.TryLock(t.Context()))
+		must.Succeed(t, holder.TryLock(t.Context()))
 		var done atomic.Int32
 		waiter := w.instance(t, redlock.Config{}, func(c *redis.Client) redlock.Node {
 			return &releaser{c, func() {
@@ -189,7 +191,7 @@ func TestReleaseBetweenTheFailedTryAndTheSubscriptionIsNotMissed(t *testing.T) {
 			}}
 		}).NewLock("k")
 		begin := time.Now()
-		got := wait(t, waiter)
+		got := startWaiter(t, waiter)
 		if d := awaitAcquired(t, got, time.Minute).Sub(begin); d > 20*time.Millisecond || done.Load() == 0 {
 			t.Errorf("acquired after %v, %d subscriptions", d, done.Load())
 		}
@@ -200,7 +202,7 @@ func TestCancelledWaiterLeavesNoSubscription(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
 		key := redistest.Key(t)
 		holder, m := s.manager(t, redlock.Config{}).NewLock(key), s.manager(t, redlock.Config{})
-		must(t, holder.TryLock(t.Context()))
+		must.Succeed(t, holder.TryLock(t.Context()))
 		ctx, cancel := context.WithCancel(t.Context())
 		failed := make(chan error, 5)
 		for range cap(failed) {
@@ -211,14 +213,14 @@ func TestCancelledWaiterLeavesNoSubscription(t *testing.T) {
 			return s.servers[i].Client().PubSubNumSub(context.Background(), c).Val()[c]
 		}
 		for i := range s.servers { // one for all that wait
-			eventually(t, 10*time.Second, "there is a subscription", func() bool { return subscribers(i) == 1 })
+			wait.For(t, "there is a subscription", func() bool { return subscribers(i) == 1 })
 		}
 		cancel()
 		for range cap(failed) {
 			wantIs(t, <-failed, context.Canceled)
 		}
 		for i := range s.servers {
-			eventually(t, 10*time.Second, "the subscription is gone", func() bool { return subscribers(i) == 0 })
+			wait.For(t, "the subscription is gone", func() bool { return subscribers(i) == 0 })
 		}
 		// and the holder keeps its lease.
 		mustRelease(t, holder)
@@ -229,13 +231,13 @@ func TestWaiterSurvivesTheLossOfItsSubscription(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
 		key := redistest.Key(t)
 		holder, waiter := s.manager(t, redlock.Config{}).NewLock(key), s.manager(t, redlock.Config{}).NewLock(key)
-		must(t, holder.TryLock(t.Context()))
-		got := wait(t, waiter)
+		must.Succeed(t, holder.TryLock(t.Context()))
+		got := startWaiter(t, waiter)
 		for _, srv := range s.servers {
-			eventually(t, 10*time.Second, "there is a subscription", func() bool { return len(srv.Client().PubSubChannels(t.Context(), "*").Val()) > 0 })
+			wait.For(t, "there is a subscription", func() bool { return len(srv.Client().PubSubChannels(t.Context(), "*").Val()) > 0 })
 		}
 		for _, srv := range s.servers {
-			must(t, srv.Client().Do(t.Context(), "CLIENT", "KILL", "TYPE", "pubsub").Err())
+			must.Succeed(t, srv.Client().Do(t.Context(), "CLIENT", "KILL", "TYPE", "pubsub").Err())
 		}
 		mustRelease(t, holder)
 		awaitAcquired(t, got, 10*time.Second)
@@ -269,7 +271,7 @@ func TestLockContinuesWhenTheNodesAreBack(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T, w world) {
 				p := w.instance(t, redlock.Config{})
 				p.each(sever)
-				got := wait(t, p.NewLock("k"))
+				got := startWaiter(t, p.NewLock("k"))
 				time.Sleep(10 * time.Second)
 				p.each(restore)
 				awaitAcquired(t, got, 2*time.Second)
@@ -281,7 +283,7 @@ func TestLockContinuesWhenTheNodesAreBack(t *testing.T) {
 // A Node may implement only SetNX and Eval. Its waiters cannot subscribe.
 func TestWaiterOverABasicNodePollsEveryRetryDelay(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
-		must(t, w.instance(t, redlock.Config{}).NewLock("k").TryLock(t.Context()))
+		must.Succeed(t, w.instance(t, redlock.Config{}).NewLock("k").TryLock(t.Context()))
 		basic := func(c *redis.Client) redlock.Node { return struct{ redlock.Node }{c} }
 		waiter := w.instance(t, redlock.Config{RetryDelay: time.Second}, basic).NewLock("k")
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -311,8 +313,8 @@ func TestWaiterThatMayNotReadTheTTLTriesEveryRetryDelay(t *testing.T) {
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
 		w.refuse("pttl")
 		holder, waiter := w.instance(t, redlock.Config{}).NewLock("k"), w.instance(t, redlock.Config{}).NewLock("k")
-		must(t, holder.TryLock(t.Context()))
-		got := wait(t, waiter)
+		must.Succeed(t, holder.TryLock(t.Context()))
+		got := startWaiter(t, waiter)
 		time.Sleep(time.Second)
 		sent := w.commands()
 		time.Sleep(10 * time.Second)
@@ -329,8 +331,8 @@ func TestWaiterThatMayNotSubscribePollsFromTheStart(t *testing.T) {
 		w.refuse("subscribe")
 		cfg := redlock.Config{OperationTimeout: 5 * time.Second}
 		holder, waiter := w.instance(t, cfg).NewLock("k"), w.instance(t, cfg).NewLock("k")
-		must(t, holder.TryLock(t.Context()))
-		got := wait(t, waiter)
+		must.Succeed(t, holder.TryLock(t.Context()))
+		got := startWaiter(t, waiter)
 		time.Sleep(100 * time.Millisecond)
 		released := time.Now()
 		mustRelease(t, holder)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -91,14 +92,14 @@ func TestRenewDeadlineIsKept(t *testing.T) {
 func TestWaitersForNodesThatRefuseToWriteDoNotWakeThemselves(t *testing.T) {
 	s := newSite(t, 3)
 	for _, srv := range s.servers[1:] {
-		must(t, srv.Client().ConfigSet(t.Context(), "maxmemory", "1").Err())
+		must.Succeed(t, srv.Client().ConfigSet(t.Context(), "maxmemory", "1").Err())
 	}
 	m := s.manager(t, redlock.Config{})
 	w := m.Watch("k")
 	defer w.Close()
 	patient := func() bool {
 		begin := time.Now()
-		must(t, w.Wait(t.Context(), 300*time.Millisecond))
+		must.Succeed(t, w.Wait(t.Context(), 300*time.Millisecond))
 		return time.Since(begin) >= 300*time.Millisecond
 	}
 	for !patient() { // not subscribed everywhere yet

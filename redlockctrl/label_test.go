@@ -19,6 +19,7 @@ import (
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 var _ map[Manager]struct{} // a Manager stays comparable
@@ -106,7 +107,7 @@ func startLabelled(t *testing.T, redis *redistest.Server) (r replica, pods *podS
 	go func() { r.stopped <- r.Start(ctx) }()
 	receive(t, r.Elected())
 	pods.isAway.Store(false)
-	eventually(t, "the Pod has the label", pods.isLabelled.Load)
+	wait.For(t, "the Pod has the label", pods.isLabelled.Load)
 	return r, pods, stop
 }
 
@@ -116,7 +117,7 @@ func TestLabelDelaysTheReleaseOnlyForItsGrace(t *testing.T) {
 	pods.hangs.Store(true)
 	began := time.Now()
 	stop()
-	eventually(t, "the lease is released", func() bool { return redis.Client().Exists(t.Context(), "{ns/eu}:lease").Val() == 0 })
+	wait.For(t, "the lease is released", func() bool { return redis.Client().Exists(t.Context(), "{ns/eu}:lease").Val() == 0 })
 	if took := time.Since(began); took < labelGrace || took > 4*labelGrace {
 		t.Errorf("the release took %v", took)
 	}
@@ -132,7 +133,7 @@ func TestLabelIsRemovedAfterALoss(t *testing.T) {
 	if err := receive(t, r.stopped); !errors.Is(err, election.ErrLost) {
 		t.Errorf("Start returns %v", err)
 	}
-	eventually(t, "the label is gone", func() bool { return !pods.isLabelled.Load() })
+	wait.For(t, "the label is gone", func() bool { return !pods.isLabelled.Load() })
 }
 
 func TestReplicasWithoutAnElectionLeaveEachOtherTheLabel(t *testing.T) {
@@ -150,5 +151,5 @@ func TestReplicasWithoutAnElectionLeaveEachOtherTheLabel(t *testing.T) {
 		t.Fatal(err)
 	}
 	replica{mgr, t, make(chan error, 1)}.start()
-	eventually(t, "the Pod has the label", pods.isLabelled.Load)
+	wait.For(t, "the Pod has the label", pods.isLabelled.Load)
 }

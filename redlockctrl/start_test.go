@@ -13,6 +13,7 @@ import (
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -55,15 +56,6 @@ func receive[T any](t *testing.T, from <-chan T) (value T) {
 		t.Fatalf("nothing has come within %v", patience)
 	}
 	return value
-}
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("it did not happen within %v that %s", patience, what)
-		}
-	}
 }
 
 func (r replica) releasedEpoch() float64 {
@@ -112,7 +104,7 @@ func TestLeaderStepsDownForAHigherPriorityWhichReportsTheRelease(t *testing.T) {
 	if err := receive(t, a.stopped); !errors.Is(err, election.ErrSteppedDown) {
 		t.Errorf("Start returns %v", err)
 	}
-	eventually(t, "the next leader reports the release", func() bool { return b.releasedEpoch() == 1 })
+	wait.For(t, "the next leader reports the release", func() bool { return b.releasedEpoch() == 1 })
 }
 
 func TestSecondStartFailsAndLeavesTheFirstAlone(t *testing.T) {

@@ -29,7 +29,7 @@ func (p *process) lead(t *testing.T, api *leaseserver.Server, name string) conte
 	var call sync.WaitGroup
 	call.Go(func() { p.elector.RunOrDie(klog.NewContext(t.Context(), p.logger()), config) })
 	t.Cleanup(call.Wait)
-	wait.For(t, time.Minute, "a term begins", func() bool { return len(began) > 0 })
+	wait.For(t, "a term begins", func() bool { return len(began) > 0 })
 	return <-began
 }
 
@@ -47,14 +47,16 @@ func TestTwoElectionsOfOneProcessLogTheLossOfRedis(t *testing.T) {
 	t.Setenv("REDLOCK_REDIS", redis.Addr())
 	terms := map[string]context.Context{"one": p.lead(t, api, "one"), "two": p.lead(t, api, "two")}
 	client := redis.Client()
-	wait.For(t, time.Minute, "Redis has both terms", func() bool {
+	wait.For(t, "Redis has both terms", func() bool {
 		return client.Exists(t.Context(), "{ns/one}:lease", "{ns/two}:lease").Val() == 2
 	})
+
 	redis.Kill()
 	for name, ctx := range terms {
-		wait.For(t, time.Minute, "the loss is logged", func() bool {
+		wait.For(t, "the loss is logged", func() bool {
 			return p.hasLogged(`Lost one store; the term lasts while the other holds" "lease"="ns/` + name)
 		})
+
 		if _, hasEpoch := election.EpochFrom(ctx); !hasEpoch || ctx.Err() != nil {
 			t.Errorf("%s has an epoch: %t; its context has the error %v", name, hasEpoch, ctx.Err())
 		}

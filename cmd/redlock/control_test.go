@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/cronjob"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 const hourly = cronjob.Every(time.Hour)
@@ -63,10 +64,10 @@ func TestResumeSaysThatTheProgramSuspendsTheJob(t *testing.T) {
 func TestRequestsThatNobodyWouldObeyAreRefused(t *testing.T) {
 	t.Parallel()
 	j := newGoJob(t)
-	check(t, j.enterAsModule().Finish(t.Context(), nil))
+	must.Succeed(t, j.enterAsModule().Finish(t.Context(), nil))
 	runCandidate(t, j.server.Addr(), "", "led", "somebody")
 	runCandidate(t, j.server.Addr(), "", "vacant", "somebody")()
-	check(t, j.server.Client().Set(t.Context(), "{/crontab}:last-run", `{"outcome":"succeeded","exitCode":0}`, 0).Err())
+	must.Succeed(t, j.server.Client().Set(t.Context(), "{/crontab}:last-run", `{"outcome":"succeeded","exitCode":0}`, 0).Err())
 	redis := "--redis=" + j.server.Addr()
 	for _, command := range []string{"suspend", "trigger", "resume", "stop", "forget"} {
 		wantFailure(t, []string{command, "typo", redis}, exitFailure, `no job "typo" is known`, "redlock status -A")
@@ -89,7 +90,7 @@ func TestRequestNamesTheRightsThatItLacks(t *testing.T) {
 	j.schedule(cronjob.Job{Schedule: hourly})
 	t.Setenv("REDLOCK_PASSWORD", "tulip")
 	for _, keys := range []string{"~{/job}:lease", "~{/job}:l*", "~{/job}:*"} {
-		check(t, j.server.Client().ACLSetUser(t.Context(), "ann", "reset", "on", ">tulip", "+@all", keys).Err())
+		must.Succeed(t, j.server.Client().ACLSetUser(t.Context(), "ann", "reset", "on", ">tulip", "+@all", keys).Err())
 		if code, _, stderr := runLine(t, j.args("suspend", "--user=ann")...); code == 0 || !strings.Contains(stderr, "needs ~{/job}*") {
 			t.Errorf("with %s: exit code %d: %s", keys, code, stderr)
 		}

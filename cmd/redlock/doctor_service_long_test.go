@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -31,7 +32,7 @@ func TestDoctorOffersOnlyWhatTheServerHas(t *testing.T) {
 	wantNone(t, examine(t, at(redistest.Traits{Missing: []string{"INFO"}}), 0, "has no INFO", "cannot tell which server answers"), "+info")
 	wantNone(t, examine(t, at(redistest.Traits{NotInScripts: []string{"TIME"}}), 0, "shards do not work"), "+time")
 
-	check(t, cluster.Client().ACLSetUser(t.Context(), "default", "-wait").Err())
+	must.Succeed(t, cluster.Client().ACLSetUser(t.Context(), "default", "-wait").Err())
 	examine(t, at(withTwoReplicas(redistest.Traits{})), exitFailure, "\n  --volatile\n", "+wait for the Redis user")
 }
 

@@ -7,13 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
 // startClusterOfOne starts a Cluster whose only server has all slots.
 func startClusterOfOne(t *testing.T, opts ...redistest.Option) *redistest.Server {
 	s := redistest.Start(t, append(opts, redistest.WithClusterMode(), redistest.WithArgs("--cluster-announce-ip", "127.0.0.1"))...)
-	check(t, s.Client().ClusterAddSlotsRange(t.Context(), 0, 16383).Err())
+	must.Succeed(t, s.Client().ClusterAddSlotsRange(t.Context(), 0, 16383).Err())
 	for end := time.Now().Add(time.Minute); !strings.Contains(s.Client().ClusterInfo(t.Context()).Val(), "cluster_state:ok"); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatal("the Cluster accepts no commands")
@@ -43,7 +44,7 @@ func wantNone(t *testing.T, out string, texts ...string) {
 func followAdvice(t *testing.T, args []string, wantFlags string, more ...string) {
 	t.Helper()
 	var report struct{ Setup struct{ Flags string } }
-	check(t, json.Unmarshal([]byte(examine(t, append(append(args, more...), "-o", "json"), exitFailure)), &report))
+	must.Succeed(t, json.Unmarshal([]byte(examine(t, append(append(args, more...), "-o", "json"), exitFailure)), &report))
 	if report.Setup.Flags != wantFlags {
 		t.Fatalf("the line is %q, want %q", report.Setup.Flags, wantFlags)
 	}

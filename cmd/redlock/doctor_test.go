@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/wire"
 )
@@ -26,7 +27,7 @@ func TestDoctorFindsNothingWrongWithGoodNodes(t *testing.T) {
 
 func TestDoctorSaysWhatToDo(t *testing.T) {
 	s := redistest.Start(t)
-	check(t, s.Client().Do(t.Context(), "ACL", "SETUSER", "ann", "on", ">tulip", "resetchannels", "+@all", "-incr", "%R~{/job}:*", "&{/job}:*").Err())
+	must.Succeed(t, s.Client().Do(t.Context(), "ACL", "SETUSER", "ann", "on", ">tulip", "resetchannels", "+@all", "-incr", "%R~{/job}:*", "&{/job}:*").Err())
 	t.Setenv("REDLOCK_PASSWORD", "tulip")
 	code, stdout, stderr := runLine(t, "doctor", "job", "--redis", s.Addr(), "--user", "ann", "--timeout", "1ns", "-o", "json")
 	if code != exitFailure || stderr != "" {
@@ -36,7 +37,7 @@ func TestDoctorSaysWhatToDo(t *testing.T) {
 		Servers  []struct{ Name string }
 		Findings []string
 	}
-	check(t, json.Unmarshal([]byte(stdout), &report))
+	must.Succeed(t, json.Unmarshal([]byte(stdout), &report))
 	all := strings.Join(report.Findings, "\n")
 	for _, want := range []string{
 		"SET {/job}:lease: allow it with ACL SETUSER and +set ~{/job}:lease",
@@ -55,7 +56,7 @@ func TestDoctorSaysWhatToDo(t *testing.T) {
 // The user of docs/connect.md#a-redis-user may not ask for the configuration.
 func TestDoctorSaysWhatItCouldNotCheck(t *testing.T) {
 	s := redistest.Start(t) // without persistence
-	check(t, s.Client().Do(t.Context(), "ACL", "SETUSER", "elector", "on", ">tulip", "resetchannels", "~{/job}:lease", "~{/job}:epoch", "&{/job}:released",
+	must.Succeed(t, s.Client().Do(t.Context(), "ACL", "SETUSER", "elector", "on", ">tulip", "resetchannels", "~{/job}:lease", "~{/job}:epoch", "&{/job}:released",
 		"+get", "+set", "+del", "+incr", "+pttl", "+pexpire", "+publish", "+eval", "+evalsha", "+subscribe", "+unsubscribe", "+ping").Err())
 	t.Setenv("REDLOCK_PASSWORD", "tulip")
 	out := succeed(t, "doctor", "job", "--redis", s.Addr(), "--user", "elector", "--timeout", "1m")
@@ -86,7 +87,7 @@ func TestDoctorNamesTheFlagThatClosesARisk(t *testing.T) {
 func TestDoctorTriesALeaseAndLeavesTheElectionAlone(t *testing.T) {
 	ctx, s := t.Context(), redistest.Start(t)
 	admin := s.Client()
-	check(t, admin.Set(ctx, "{/job}:lease", "held", 0).Err())
+	must.Succeed(t, admin.Set(ctx, "{/job}:lease", "held", 0).Err())
 	t.Setenv("REDLOCK_PASSWORD", "tulip")
 	args := []string{"doctor", "job", "--redis", s.Addr(), "--user", "ann", "--volatile", "--timeout", "1m", "--samples", "1"}
 	wantRefusal := func(remedy string) {
@@ -96,17 +97,17 @@ func TestDoctorTriesALeaseAndLeavesTheElectionAlone(t *testing.T) {
 		}
 	}
 	for _, keys := range []string{"~{/job}:lease", "~{/job}:*"} {
-		check(t, admin.ACLSetUser(ctx, "ann", "reset", "on", ">tulip", "allchannels", "+@all", "~{/job}:epoch", keys).Err())
+		must.Succeed(t, admin.ACLSetUser(ctx, "ann", "reset", "on", ">tulip", "allchannels", "+@all", "~{/job}:epoch", keys).Err())
 		succeed(t, args...)
 		for _, setting := range []string{"maxmemory", "min-replicas-to-write"} {
 			if setting != "maxmemory" && strings.HasPrefix(s.Description(), "Redis 6.") {
 				continue // it lets scripts write without replicas
 			}
-			check(t, admin.ConfigSet(ctx, setting, "1").Err())
+			must.Succeed(t, admin.ConfigSet(ctx, setting, "1").Err())
 			wantRefusal(setting + "\n")
-			check(t, admin.ConfigSet(ctx, setting, "0").Err())
+			must.Succeed(t, admin.ConfigSet(ctx, setting, "0").Err())
 		}
-		check(t, admin.ACLSetUser(ctx, "ann", "-set").Err())
+		must.Succeed(t, admin.ACLSetUser(ctx, "ann", "-set").Err())
 		wantRefusal("+set")
 		if left := admin.Keys(ctx, "*").Val(); len(left) != 1 || admin.Get(ctx, "{/job}:lease").Val() != "held" {
 			t.Errorf("the lease has changed, or there are other keys: %q", left)
@@ -144,7 +145,7 @@ func TestDoctorLeadsATrialTermAndRemovesItsKeys(t *testing.T) {
 		{"-incr", exitFailure, "+incr"},
 		{"-del", exitFailure, "+del"},
 	} {
-		check(t, s.Client().ACLSetUser(t.Context(), "ann", "reset", "on", ">tulip", "allkeys", "allchannels", "+@all", c.rule).Err())
+		must.Succeed(t, s.Client().ACLSetUser(t.Context(), "ann", "reset", "on", ">tulip", "allkeys", "allchannels", "+@all", c.rule).Err())
 		for _, name := range [][]string{nil, {"job"}} {
 			out := examine(t, append(name, "--redis", s.Addr(), "--user", "ann", "--volatile"), c.code, c.want)
 			for _, note := range []string{noIdentity, noHistory} {
@@ -164,7 +165,7 @@ func TestDoctorNamesTheRuleThatAUserWithExactKeysLacks(t *testing.T) {
 	ctx, s := t.Context(), redistest.Start(t, redistest.WithAOF())
 	admin := s.Client()
 	succeed(t, "run", "job", "--redis", s.Addr(), "--once", "--", "true")
-	check(t, admin.Set(ctx, "{/job}:lease", wire.NewToken(), 0).Err())
+	must.Succeed(t, admin.Set(ctx, "{/job}:lease", wire.NewToken(), 0).Err())
 	dump := func() (values []string) {
 		for _, key := range slices.Sorted(slices.Values(admin.Keys(ctx, "*").Val())) {
 			values = append(values, key, admin.Dump(ctx, key).Val())
@@ -178,7 +179,7 @@ func TestDoctorNamesTheRuleThatAUserWithExactKeysLacks(t *testing.T) {
 		"+eval +evalsha +get +set +del +incr +pttl +pexpire +publish +subscribe +unsubscribe +ping +info +time +lpush +lindex +lset +ltrim +lrange")
 	without := func(rule string) []string {
 		kept := slices.DeleteFunc(slices.Clone(rules), func(r string) bool { return r == rule })
-		check(t, admin.ACLSetUser(ctx, "ann", append([]string{"reset", "resetchannels", "on", ">tulip", "+config|get"}, kept...)...).Err())
+		must.Succeed(t, admin.ACLSetUser(ctx, "ann", append([]string{"reset", "resetchannels", "on", ">tulip", "+config|get"}, kept...)...).Err())
 		return []string{"job", "--redis", s.Addr(), "--user", "ann"}
 	}
 	if out := examine(t, without(""), 0, "~{/job}:doctor:*"); strings.Count(out, "\n- ") != 1 {
@@ -209,7 +210,7 @@ func TestDoctorWarnsOfAPolicyThatEvictsLeasesFirst(t *testing.T) {
 func TestDoctorPrescribesAnAddressTTLForReplicasBehindOneName(t *testing.T) {
 	primary := redistest.Start(t, redistest.WithArgs("--repl-diskless-sync-delay", "0"))
 	host, port, err := net.SplitHostPort(primary.Addr())
-	check(t, err)
+	must.Succeed(t, err)
 	redistest.Start(t, redistest.WithArgs("--replicaof", host, port))
 	for end := time.Now().Add(time.Minute); !strings.Contains(primary.Client().Info(t.Context()).Val(), "state=online"); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
@@ -222,7 +223,7 @@ func TestDoctorPrescribesAnAddressTTLForReplicasBehindOneName(t *testing.T) {
 
 	t.Setenv("REDLOCK_ADDRESS_TTL", "45s")
 	var report struct{ Setup struct{ Kind, Flags string } }
-	check(t, json.Unmarshal([]byte(examine(t, append(address, "-o", "json"), 0)), &report))
+	must.Succeed(t, json.Unmarshal([]byte(examine(t, append(address, "-o", "json"), 0)), &report))
 	if report.Setup.Kind != "replicas behind one name" || report.Setup.Flags != "--address-ttl=45s" {
 		t.Errorf("the set-up is %+v", report.Setup)
 	}

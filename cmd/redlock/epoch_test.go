@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -13,8 +14,8 @@ func TestEpochRaisesEveryNodeAndLowersNone(t *testing.T) {
 	for _, s := range servers {
 		args = append(args, "--redis", s.Addr())
 	}
-	check(t, servers[1].Client().Set(ctx, key, "99", 0).Err())
-	check(t, servers[2].Client().Set(ctx, key, higher, 0).Err())
+	must.Succeed(t, servers[1].Client().Set(ctx, key, "99", 0).Err())
+	must.Succeed(t, servers[2].Client().Set(ctx, key, higher, 0).Err())
 	if out := succeed(t, args...); !strings.Contains(out, " 0\n") || !strings.Contains(out, " 99\n") || servers[0].Client().DBSize(ctx).Val() != 0 {
 		t.Errorf("it has written, or says\n%s", out)
 	}
@@ -34,7 +35,7 @@ func TestEpochRaisesEveryNodeAndLowersNone(t *testing.T) {
 			t.Errorf("exit code %d, want %d: %s%s", code, want, stdout, stderr)
 		}
 	}
-	check(t, servers[0].Client().Set(ctx, key, "tulip", 0).Err())
+	must.Succeed(t, servers[0].Client().Set(ctx, key, "tulip", 0).Err())
 	wantFirstNodeFails(exitNoElection)
 	servers[0].Kill()
 	wantFirstNodeFails(exitUnreachable)

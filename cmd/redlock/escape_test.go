@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 func TestOutputEscapesUnprintableTextAndKeepsIt(t *testing.T) {
@@ -22,9 +24,9 @@ func TestOutputEscapesUnprintableTextAndKeepsIt(t *testing.T) {
 	} {
 		for _, text := range texts {
 			var out strings.Builder
-			check(t, (&output{format}).write(&out, result{text}, nil))
+			must.Succeed(t, (&output{format}).write(&out, result{text}, nil))
 			var got result
-			check(t, parse([]byte(out.String()), &got))
+			must.Succeed(t, parse([]byte(out.String()), &got))
 			if got.Identity != text || strings.ContainsFunc(strings.ReplaceAll(out.String(), "\n", ""), isUnprintable) {
 				t.Errorf("%s: %+q is written as %+q, and read as %+q", format, text, out.String(), got.Identity)
 			}
@@ -34,7 +36,7 @@ func TestOutputEscapesUnprintableTextAndKeepsIt(t *testing.T) {
 
 func TestYAMLQuotesOnlyWhatNeedsIt(t *testing.T) {
 	var out strings.Builder
-	check(t, writeYAML(&out, []byte(`{"name":"no","nodes":[{"identity":"a\u202eb","node":"web-1"}],"epoch":9007199254740993}`)))
+	must.Succeed(t, writeYAML(&out, []byte(`{"name":"no","nodes":[{"identity":"a\u202eb","node":"web-1"}],"epoch":9007199254740993}`)))
 	if want := "epoch: 9007199254740993\nname: \"no\"\nnodes:\n- identity: \"a\\u202eb\"\n  node: web-1\n"; out.String() != want {
 		t.Errorf("got\n%swant\n%s", out.String(), want)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -39,7 +40,7 @@ func (j *goJob) onPage() (rows []string) {
 	defer interrupt()
 	defer http.DefaultClient.CloseIdleConnections()
 	resp, err := http.Get(strings.TrimSuffix(url, "/") + "/events")
-	check(j.t, err)
+	must.Succeed(j.t, err)
 	defer resp.Body.Close()
 	var state struct {
 		Elections []struct {
@@ -49,7 +50,7 @@ func (j *goJob) onPage() (rows []string) {
 	}
 	for lines := bufio.NewScanner(resp.Body); lines.Scan(); {
 		if text, _ := strings.CutPrefix(lines.Text(), "data: "); strings.HasPrefix(text, `{"time"`) {
-			check(j.t, json.Unmarshal([]byte(text), &state))
+			must.Succeed(j.t, json.Unmarshal([]byte(text), &state))
 			break
 		}
 	}
@@ -119,7 +120,7 @@ func TestForgottenCommandIsNoElectionAndItsEpochsKeepGrowing(t *testing.T) {
 	j.want("history", runsHeader+`3 .* exit code 0\n$`)
 
 	j.want("forget", forgotten)
-	check(t, j.server.Client().Del(t.Context(), "{/job}:last-run").Err()) // as its TTL does
+	must.Succeed(t, j.server.Client().Del(t.Context(), "{/job}:last-run").Err()) // as its TTL does
 	j.wantGone()
 }
 
@@ -162,7 +163,7 @@ func TestJobThatItsProgramHasForgottenIsGone(t *testing.T) {
 	j.schedule(cronjob.Job{Schedule: hourly})
 	j.runOnce(nil)
 	j.await("history", `succeeded`)
-	check(t, j.scheduler.Forget(t.Context(), "job"))
+	must.Succeed(t, j.scheduler.Forget(t.Context(), "job"))
 	j.wantGone()
 }
 
@@ -171,15 +172,15 @@ func TestForgetWorksForAJobOfAModule(t *testing.T) {
 	j := newGoJob(t)
 	turn := j.enterAsModule()
 	wantFailure(t, j.args("forget"), exitFailure, "it is running on ", ": wait until that run has ended\n")
-	check(t, turn.Finish(t.Context(), nil))
+	must.Succeed(t, turn.Finish(t.Context(), nil))
 	wantFailure(t, j.args("forget"), exitFailure, "still holds its lease: try again shortly") // for MinHold
 
 	j = newGoJob(t)
 	gate, err := runs.NewGate(runs.Settings{Manager: j.manager}, time.Nanosecond)
-	check(t, err)
+	must.Succeed(t, err)
 	turn, err = gate.Enter(t.Context(), "job")
-	check(t, err)
-	check(t, turn.Finish(t.Context(), nil))
+	must.Succeed(t, err)
+	must.Succeed(t, turn.Finish(t.Context(), nil))
 	j.want("forget", forgotten)
 	j.wantGone()
 }
@@ -212,7 +213,7 @@ func TestNewJobIsKnownDuringALockDelay(t *testing.T) {
 	t.Parallel()
 	j := newGoJob(t)
 	volatile, err := redlock.NewSingle(j.server.Client(), redlock.Config{OperationTimeout: time.Minute, Volatile: true})
-	check(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = volatile.Close() })
 	j.manager = volatile
 	j.schedule(cronjob.Job{Schedule: hourly})

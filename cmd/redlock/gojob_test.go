@@ -11,6 +11,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -33,7 +34,7 @@ func newGoJob(t *testing.T) *goJob {
 	t.Helper()
 	j := &goJob{t: t, server: redistest.Start(t), began: make(chan struct{}, 100), results: make(chan error)}
 	m, err := redlock.NewSingle(j.server.Client(), redlock.Config{OperationTimeout: time.Minute})
-	check(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = m.Close() })
 	j.manager = m
 	return j
@@ -53,14 +54,14 @@ func (j *goJob) schedule(job cronjob.Job) {
 		}
 	}
 	scheduler, err := cronjob.New(cronjob.Config{Manager: j.manager, Identity: "web-1", TerminationGracePeriod: time.Millisecond}, job)
-	check(j.t, err)
+	must.Succeed(j.t, err)
 	ctx, cancel := context.WithCancel(j.t.Context())
 	ended := make(chan error)
 	go func() { ended <- scheduler.Run(ctx) }()
 	j.scheduler = scheduler
 	j.endScheduler = sync.OnceFunc(func() {
 		cancel()
-		check(j.t, <-ended)
+		must.Succeed(j.t, <-ended)
 	})
 	j.t.Cleanup(j.endScheduler)
 	j.await("status", `JOB`)
@@ -104,16 +105,16 @@ func (j *goJob) await(command, pattern string) {
 func (j *goJob) enterAsModule() *runs.Turn {
 	j.t.Helper()
 	gate, err := runs.NewGate(runs.Settings{Manager: j.manager}, 20*time.Second)
-	check(j.t, err)
+	must.Succeed(j.t, err)
 	turn, err := gate.Enter(j.t.Context(), "job")
-	check(j.t, err)
+	must.Succeed(j.t, err)
 	return turn
 }
 
 func (j *goJob) renewalsMissed() int {
 	j.t.Helper()
 	var s struct{ RenewalsMissed int }
-	check(j.t, json.Unmarshal([]byte(succeed(j.t, j.args("status", "-o", "json")...)), &s))
+	must.Succeed(j.t, json.Unmarshal([]byte(succeed(j.t, j.args("status", "-o", "json")...)), &s))
 	return s.RenewalsMissed
 }
 
@@ -152,12 +153,12 @@ func TestRunMissesARenewalOnlyAfterAThirdOfItsLease(t *testing.T) {
 	turn := j.enterAsModule()
 	turn.LeaveToExpire()
 	for left, want := range map[time.Duration]int{21 * time.Second: 0, 15 * time.Second: 1} { // of 30 s
-		check(t, j.server.Client().PExpire(t.Context(), "{/job}:lease", left).Err())
+		must.Succeed(t, j.server.Client().PExpire(t.Context(), "{/job}:lease", left).Err())
 		if got := j.renewalsMissed(); got != want {
 			t.Errorf("with %v left, %d renewals are missed, want %d", left, got, want)
 		}
 	}
-	check(t, j.server.Client().PExpire(t.Context(), "{/job}:lease", 15*time.Second).Err())
+	must.Succeed(t, j.server.Client().PExpire(t.Context(), "{/job}:lease", 15*time.Second).Err())
 	j.want("status", jobsHeader+`job +running, not renewed +- `)
 }
 
@@ -166,10 +167,10 @@ func TestJobOfAModuleShowsItsLastRun(t *testing.T) {
 	j := newGoJob(t)
 	turn := j.enterAsModule()
 	j.want("history", runsHeader+`1 .* running\n`)
-	check(t, turn.Finish(t.Context(), errors.New("no database"))) // the lease stays for MinHold
+	must.Succeed(t, turn.Finish(t.Context(), errors.New("no database"))) // the lease stays for MinHold
 	j.want("status", jobsHeader+`job +idle +- .* failed: no database\n$`)
 	j.want("history", runsHeader+`1 +\S+ +`+dateTime+` +`+dateTime+` +\S+ +failed\n$`)
-	check(t, j.server.Client().PExpire(t.Context(), "{/job}:lease", 5*time.Second).Err())
+	must.Succeed(t, j.server.Client().PExpire(t.Context(), "{/job}:lease", 5*time.Second).Err())
 	if missed := j.renewalsMissed(); missed != 0 {
 		t.Errorf("a run that has ended has missed %d renewals", missed)
 	}
@@ -179,7 +180,7 @@ func TestJobOfAModuleShowsItsLastRun(t *testing.T) {
 func TestLeaderUnderTheNameOfAJobIsShownAndStepsDown(t *testing.T) {
 	t.Parallel()
 	j := newGoJob(t)
-	check(t, j.server.Client().Set(t.Context(), "{/job}:last-run", "web-0", runs.Keep).Err())
+	must.Succeed(t, j.server.Client().Set(t.Context(), "{/job}:last-run", "web-0", runs.Keep).Err())
 	runCandidate(t, j.server.Addr(), "", "job", "somebody")
 	j.await("status", `^NAME .*\njob +somebody .*\n\nJOB .*\njob +idle `)
 	j.want("history", `^EPOCH +LEADER .*\n1 +somebody .* leads\n$`)

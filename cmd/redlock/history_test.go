@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -29,7 +30,7 @@ func TestHistoryKeepsTheReasonOfACommandThatWasToldToStop(t *testing.T) {
 			want = ` stepped down\n$`
 			succeed(t, "step-down", name, redis)
 		} else {
-			check(t, c.Signal(syscall.SIGTERM))
+			must.Succeed(t, c.Signal(syscall.SIGTERM))
 		}
 		code := c.code()
 		if out := succeed(t, "history", name, redis); code != 7 || !regexp.MustCompile(runsHeader+`1 .*`+want).MatchString(out) {

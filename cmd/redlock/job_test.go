@@ -12,6 +12,7 @@ import (
 	"github.com/go-logr/logr/funcr"
 
 	"github.com/ndyakov/go-redlock/cronjob"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -20,7 +21,7 @@ import (
 func runGoJob(t *testing.T, s *redistest.Server, name string) (token uint64) {
 	t.Helper()
 	m, err := redlock.NewSingle(s.Client(), redlock.Config{OperationTimeout: time.Minute})
-	check(t, err)
+	must.Succeed(t, err)
 	defer m.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -37,8 +38,8 @@ func runGoJob(t *testing.T, s *redistest.Server, name string) (token uint64) {
 			return nil
 		},
 	})
-	check(t, err)
-	check(t, scheduler.Run(ctx))
+	must.Succeed(t, err)
+	must.Succeed(t, scheduler.Run(ctx))
 	return token
 }
 
@@ -55,7 +56,7 @@ func TestEpochShowsAndRaisesTheTokensOfAJobInGo(t *testing.T) {
 	if token := runGoJob(t, s, "job"); token != 1201 {
 		t.Errorf("after --raise 1200 the token is %d", token)
 	}
-	check(t, s.Client().FlushAll(t.Context()).Err()) // nothing says any more that this name is a job
+	must.Succeed(t, s.Client().FlushAll(t.Context()).Err()) // nothing says any more that this name is a job
 	succeed(t, append([]string{"epoch", "job", "--raise", "1300"}, redis...)...)
 	if token := runGoJob(t, s, "job"); token <= 1300 {
 		t.Errorf("after a loss of all data and --raise 1300 the token is %d", token)
@@ -67,13 +68,13 @@ func TestEpochNamesTheCounterThatItsUserMayNotRaise(t *testing.T) {
 	t.Setenv("REDLOCK_PASSWORD", "tulip")
 	args := []string{"epoch", "job", "--raise", "7", "--redis", s.Addr(), "--timeout", "1m", "--user", "ann"}
 	for allowed, forbidden := range map[string]string{"{/job}:epoch": "{/job}:fence", "{/job}:fence": "{/job}:epoch"} {
-		check(t, s.Client().ACLSetUser(t.Context(), "ann", "reset", "on", ">tulip", "+@all", "~"+allowed).Err())
+		must.Succeed(t, s.Client().ACLSetUser(t.Context(), "ann", "reset", "on", ">tulip", "+@all", "~"+allowed).Err())
 		code, _, stderr := runLine(t, args...)
 		if got := s.Client().GetDel(t.Context(), allowed).Val(); code != 0 || got != "7" || !strings.Contains(stderr, "may not raise "+forbidden) {
 			t.Errorf("with %s: exit code %d, the counter is %q: %s", allowed, code, got, stderr)
 		}
 	}
-	check(t, s.Client().ACLSetUser(t.Context(), "ann", "resetkeys").Err())
+	must.Succeed(t, s.Client().ACLSetUser(t.Context(), "ann", "resetkeys").Err())
 	if code, _, stderr := runLine(t, args...); code == 0 || !strings.Contains(stderr, "NOPERM") {
 		t.Errorf("with neither: exit code %d: %s", code, stderr)
 	}

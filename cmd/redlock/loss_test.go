@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -25,25 +26,25 @@ func TestStubbornCommandIsGoneBeforeAnotherLeads(t *testing.T) {
 	}
 	for name, fault := range map[string]func(t *testing.T, c *child, proxy *redistest.Proxy, lease string){
 		"RedlockIsKilled":  func(_ *testing.T, c *child, _ *redistest.Proxy, _ string) { c.Kill() },
-		"RedlockIsStopped": func(t *testing.T, c *child, _ *redistest.Proxy, _ string) { check(t, c.Stop()) },
+		"RedlockIsStopped": func(t *testing.T, c *child, _ *redistest.Proxy, _ string) { must.Succeed(t, c.Stop()) },
 		"WatchdogIsKilled": func(t *testing.T, c *child, _ *redistest.Proxy, _ string) {
-			check(t, syscall.Kill(c.watchdog(), syscall.SIGKILL))
+			must.Succeed(t, syscall.Kill(c.watchdog(), syscall.SIGKILL))
 		},
 		"WatchdogIsStoppedAndTheNetworkIsCut": func(t *testing.T, c *child, p *redistest.Proxy, _ string) {
-			check(t, syscall.Kill(c.watchdog(), syscall.SIGSTOP))
+			must.Succeed(t, syscall.Kill(c.watchdog(), syscall.SIGSTOP))
 			p.Drop(redistest.Both)
 		},
 		"TheNetworkIsCut": func(_ *testing.T, _ *child, p *redistest.Proxy, _ string) { p.Drop(redistest.Both) },
 		"TheLeaseIsDeleted": func(t *testing.T, _ *child, _ *redistest.Proxy, lease string) {
 			// A command under a lease that somebody deletes can only be ended afterwards: here somebody else takes it.
-			check(t, server.Client().Set(t.Context(), lease, "somebody", 5e9).Err())
+			must.Succeed(t, server.Client().Set(t.Context(), lease, "somebody", 5e9).Err())
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			election, file := redistest.Key(t)[len(t.Name())-5:], filepath.Join(t.TempDir(), "lock")
 			keys, err := candidate.NewKeys("", election)
-			check(t, err)
+			must.Succeed(t, err)
 			proxy := redistest.NewProxy(t, server.Addr())
 			run := func(addr string) *child {
 				args := []string{"run", election, "--redis", addr, "--lease-duration", "8s", "--once", "--within", "0", "--"}

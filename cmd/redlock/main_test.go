@@ -40,13 +40,6 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, dialing)
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // runLine runs a command line to its end.
 func runLine(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/cronjob"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 func TestWatchOfAJobSpeaksOfRuns(t *testing.T) {
@@ -22,7 +23,7 @@ func TestWatchOfAJobSpeaksOfRuns(t *testing.T) {
 			t.Fatal("it has ended")
 		}
 		var c change
-		check(t, json.Unmarshal(objects.Bytes(), &c))
+		must.Succeed(t, json.Unmarshal(objects.Bytes(), &c))
 		if isRunning := identity != ""; c.Identity != identity || string(c.Reason) != reason || (c.Epoch > 0 && c.Since != nil) != isRunning {
 			t.Errorf("want the identity %q and the reason %q: %s", identity, reason, objects.Text())
 		}
@@ -47,7 +48,7 @@ func TestWatchShowsTheEndOfARunWhoseLeaseStays(t *testing.T) {
 	if lines.Scan(); !strings.Contains(lines.Text(), "  running on ") {
 		t.Errorf("at first: %s", lines.Text())
 	}
-	check(t, turn.Finish(t.Context(), nil))
+	must.Succeed(t, turn.Finish(t.Context(), nil))
 	lines.Scan()
 	if isHeld := j.server.Client().Exists(t.Context(), "{/job}:lease").Val() == 1; !isHeld || !strings.HasSuffix(lines.Text(), ": succeeded)") {
 		t.Errorf("the lease is held: %t, and then: %s", isHeld, lines.Text())
@@ -76,7 +77,7 @@ func TestErrorOfSeveralLinesIsOneRow(t *testing.T) {
 	var s struct {
 		LastRun struct{ Error, Result string }
 	}
-	check(t, json.Unmarshal([]byte(succeed(t, j.args("status", "-o", "json")...)), &s))
+	must.Succeed(t, json.Unmarshal([]byte(succeed(t, j.args("status", "-o", "json")...)), &s))
 	if s.LastRun.Error != text || s.LastRun.Result != "failed: "+text {
 		t.Errorf("JSON has %q", s.LastRun)
 	}

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -38,7 +39,7 @@ func TestRunThatWasToldToEndCountsIfItSucceeds(t *testing.T) {
 		m := newMachines(t, addrs, fmt.Sprintf(`trap 'exit %d' TERM; echo >"$0.ready"; while :; do sleep 0.01; done`, code))
 		first := m.start()
 		first.await("the job", func() bool { _, err := os.Stat(m.file + ".ready"); return err == nil })
-		check(t, first.Signal(syscall.SIGTERM))
+		must.Succeed(t, first.Signal(syscall.SIGTERM))
 		if got := first.code(); got != code {
 			t.Errorf("exit code %d, want %d", got, code)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -44,7 +45,7 @@ const untilFinished = `until [ -e "$0.finished" ]; do sleep 0.01; done`
 
 func (m machines) finish() {
 	m.t.Helper()
-	check(m.t, os.WriteFile(m.file+".finished", nil, 0o600))
+	must.Succeed(m.t, os.WriteFile(m.file+".finished", nil, 0o600))
 }
 
 // wantRuns checks how often the job has run.
@@ -138,7 +139,7 @@ func TestCommandSkipsATickThatAJobInGoHasRun(t *testing.T) {
 	addr := redistest.Single(t)
 	m := newMachines(t, []string{addr}, "")
 	conn, err := connect.To(addr)
-	check(t, err)
+	must.Succeed(t, err)
 	defer conn.Close()
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
@@ -146,11 +147,11 @@ func TestCommandSkipsATickThatAJobInGoHasRun(t *testing.T) {
 		Name: m.args[1], Schedule: cronjob.Every(500 * time.Millisecond),
 		Run: func(context.Context, time.Time, uint64) error { stop(); return nil },
 	})
-	check(t, err)
-	check(t, jobs.Run(ctx))
+	must.Succeed(t, err)
+	must.Succeed(t, jobs.Run(ctx))
 	key := candidate.KeysOf("", m.args[1]).LastRun
 	before, err := runs.Read(t.Context(), conn.Manager, key)
-	check(t, err)
+	must.Succeed(t, err)
 
 	if code := m.start().code(); code != 0 {
 		t.Errorf("exit code %d", code)
@@ -163,7 +164,7 @@ func TestCommandSkipsATickThatAJobInGoHasRun(t *testing.T) {
 	}
 	m.wantRuns(1)
 	after, err := runs.Read(t.Context(), conn.Manager, key)
-	if check(t, err); !after.Through.Equal(before.Next) {
+	if must.Succeed(t, err); !after.Through.Equal(before.Next) {
 		t.Errorf("the ticks count from %v, want %v", after.Through, before.Next)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/shards"
@@ -21,7 +22,7 @@ func TestStatusShowsGroupsNamespacesAndWhatIsUnknown(t *testing.T) {
 	t.Parallel()
 	s := redistest.Start(t)
 	m, err := redlock.NewSingle(s.Client())
-	check(t, err)
+	must.Succeed(t, err)
 	var member, led sync.WaitGroup
 	t.Cleanup(func() { member.Wait(); _ = m.Close() })
 	led.Add(12)
@@ -44,11 +45,11 @@ func TestStatusShowsGroupsNamespacesAndWhatIsUnknown(t *testing.T) {
 		}
 	}
 	var list []struct{ Identity string }
-	if check(t, yaml.Unmarshal([]byte(status("-n shop -o yaml")), &list)); len(list) != 12 || list[0].Identity != "a\u009b" {
+	if must.Succeed(t, yaml.Unmarshal([]byte(status("-n shop -o yaml")), &list)); len(list) != 12 || list[0].Identity != "a\u009b" {
 		t.Errorf("%q", list)
 	}
 	s.Client().Eval(t.Context(), `for i = 1, 1500 do redis.call('SET', '{/' .. i .. '}:epoch', 1) end`, nil)
-	if check(t, json.Unmarshal([]byte(status("-o json")), &list)); len(list) != 1500 {
+	if must.Succeed(t, json.Unmarshal([]byte(status("-o json")), &list)); len(list) != 1500 {
 		t.Errorf("%d of 1500 are listed", len(list))
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -20,16 +21,16 @@ import (
 // leadWithOrLease begins a term of shop/operator-eu, whose Kubernetes Lease is shop/operator. It lasts for an hour without a renewal.
 func leadWithOrLease(t *testing.T, s *redistest.Server) {
 	leases, err := connect.Open(connect.Config{Addresses: []string{s.Addr()}, Manager: redlock.Config{OperationTimeout: 20 * time.Second}})
-	check(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = leases.Close() })
 	lock, err := resourcelock.New(resourcelock.Config{
 		Manager: leases.Manager, Namespace: "shop", Name: "operator-eu", Identity: "pod-1", LeaseDuration: time.Hour, RetryPeriod: time.Minute,
 		OrLease: &resourcelock.Lease{Client: &leaseserver.Client{Server: new(leaseserver.Server)}, Name: "operator"},
 	})
-	check(t, err)
+	must.Succeed(t, err)
 	_, _, err = lock.Get(t.Context())
-	check(t, err)
-	check(t, lock.Update(t.Context(), rl.LeaderElectionRecord{HolderIdentity: "pod-1"}))
+	must.Succeed(t, err)
+	must.Succeed(t, lock.Update(t.Context(), rl.LeaderElectionRecord{HolderIdentity: "pod-1"}))
 	t.Cleanup(func() { lock.RecordEvent("stopped leading") })
 }
 
@@ -84,7 +85,7 @@ func TestDoctorSaysWhetherRedisCanCarryALeaderWithOrLease(t *testing.T) {
 			for word := range strings.FieldsSeq(c.change) {
 				change = append(change, word)
 			}
-			check(t, s.Client().Do(t.Context(), change...).Err())
+			must.Succeed(t, s.Client().Do(t.Context(), change...).Err())
 			code, out, _ := runLine(t, strings.Fields("doctor -n=shop --samples=1 --timeout=20s --redis="+s.Addr()+" "+c.election)...)
 			if code != c.code || !strings.Contains(out, c.text) || c.text != "--volatile" && strings.Contains(out, "--volatile") {
 				t.Errorf("exit code %d:\n%s", code, out)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -53,7 +54,7 @@ func TestLogsLosePasswordsAndStayValid(t *testing.T) {
 		var log strings.Builder
 		slog.New(slog.NewJSONHandler(hideInMessages(&log, []string{arg}), nil)).Info("Leading", "lease", arg, "by", "ann@web-1")
 		var entry struct{ Lease, By string }
-		check(t, json.Unmarshal([]byte(log.String()), &entry))
+		must.Succeed(t, json.Unmarshal([]byte(log.String()), &entry))
 		if !strings.Contains(entry.Lease, hidden) || strings.Contains(entry.Lease, "tul") || entry.By != "ann@web-1" {
 			t.Errorf("%q: %s", arg, log.String())
 		}

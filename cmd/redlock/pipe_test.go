@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
@@ -17,16 +18,16 @@ import (
 func startIntoPipe(t *testing.T, args ...string) (c *child, closePipe func()) {
 	t.Helper()
 	r, w, err := os.Pipe()
-	check(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = r.Close() })
 	defer w.Close()
 	cmd := exec.Command(os.Args[0], args...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), role+"=redlock"), w, w
 	c = &child{t: t}
 	c.Process, err = process.Start(cmd)
-	check(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(c.Kill)
-	return c, func() { check(t, r.Close()) }
+	return c, func() { must.Succeed(t, r.Close()) }
 }
 
 func isLed(t *testing.T, name, addr string) bool {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -31,10 +32,10 @@ func bodyOf(t *testing.T, url string) func() string {
 	return func() string {
 		defer http.DefaultClient.CloseIdleConnections()
 		resp, err := http.Get(url)
-		check(t, err)
+		must.Succeed(t, err)
 		defer resp.Body.Close()
 		body, err := io.ReadAll(resp.Body)
-		check(t, err)
+		must.Succeed(t, err)
 		return string(body)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/spf13/pflag"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 var update = flag.Bool("update", false, "write docs/flags.md")
@@ -25,7 +27,7 @@ func TestReferenceHasEveryFlag(t *testing.T) {
 		add(cmd.Name(), cmd.LocalFlags())
 	}
 	if *update {
-		check(t, os.WriteFile(file, []byte(page), 0o644))
+		must.Succeed(t, os.WriteFile(file, []byte(page), 0o644))
 	}
 	if stored, _ := os.ReadFile(file); string(stored) != page {
 		t.Error("docs/flags.md is out of date: run this test with -update")

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
@@ -174,7 +175,7 @@ func TestExitCodesOfRun(t *testing.T) {
 
 func TestRunWithNoWaitEndsIfRedisRefusesTheLease(t *testing.T) {
 	s := redistest.Start(t)
-	check(t, s.Client().Do(t.Context(), "ACL", "SETUSER", "reader", "on", ">tulip", "~*", "&*", "+@all", "-set").Err())
+	must.Succeed(t, s.Client().Do(t.Context(), "ACL", "SETUSER", "reader", "on", ">tulip", "~*", "&*", "+@all", "-set").Err())
 	t.Setenv("REDLOCK_PASSWORD", "tulip")
 	c := start(t, "", "run", "job", "--redis", s.Addr(), "--user", "reader", "--lease-duration", "3s", "--no-wait", "--", "echo", "ran")
 	if code := c.code(); code != exitUnreachable || c.stdout.String() != "" || !strings.Contains(c.stderr.String(), "has not granted the lease") {
@@ -187,7 +188,7 @@ func TestRunWithNoWaitReportsItsLoss(t *testing.T) {
 	server, name := redistest.Start(t), redistest.Key(t)
 	c := start(t, "", "run", name, "--no-wait", "--redis", server.Addr(), "--lease-duration", "8s", "--", "sh", "-c", "echo ready; sleep 600")
 	c.awaitOutput("ready")
-	check(t, server.Client().Set(t.Context(), "{/"+name+"}:lease", "somebody", time.Minute).Err())
+	must.Succeed(t, server.Client().Set(t.Context(), "{/"+name+"}:lease", "somebody", time.Minute).Err())
 	if code := c.code(); code != exitLost {
 		t.Errorf("exit code %d, want %d: %s", code, exitLost, c.stderr.String())
 	}
@@ -250,7 +251,7 @@ func TestRunPassesEverySIGTERMOnOnce(t *testing.T) {
 		"sh", "-c", `trap 'n=$((n+1)); echo "asked $n"; [ $n = 1 ] || exit 5' TERM; echo ready; while :; do sleep 0.01; done`)
 	for _, output := range []string{"ready\n", "asked 1\n"} {
 		c.awaitOutput(output)
-		check(t, c.Signal(syscall.SIGTERM))
+		must.Succeed(t, c.Signal(syscall.SIGTERM))
 	}
 	if code := c.code(); code != 5 || c.stdout.String() != "ready\nasked 1\nasked 2\n" {
 		t.Errorf("exit code %d, stdout %q, stderr %q", code, c.stdout.String(), c.stderr.String())
@@ -263,7 +264,7 @@ func TestRunEndsWithACommandThatHandlesASignal(t *testing.T) {
 		c := start(t, "", "run", redistest.Key(t), "--redis", redistest.Single(t), "--",
 			"sh", "-c", `trap 'exit 129' HUP; trap 'exit 0' QUIT; echo "epoch $REDLOCK_EPOCH"; while :; do sleep 0.01; done`)
 		c.awaitOutput("epoch 1")
-		check(t, c.Signal(sig))
+		must.Succeed(t, c.Signal(sig))
 		if code := c.code(); code != want || c.stdout.String() != "epoch 1\n" {
 			t.Errorf("after %v: exit code %d, stdout %q", sig, code, c.stdout.String())
 		}
@@ -288,10 +289,10 @@ func TestRunThatWaitsEndsWithASignal(t *testing.T) {
 func TestSignalDuringATakeoverEndsRun(t *testing.T) {
 	server, name := redistest.Start(t), redistest.Key(t)
 	log, full, err := os.Pipe()
-	check(t, err)
+	must.Succeed(t, err)
 	defer log.Close()
 	defer full.Close()
-	check(t, full.SetWriteDeadline(time.Now().Add(100*time.Millisecond)))
+	must.Succeed(t, full.SetWriteDeadline(time.Now().Add(100*time.Millisecond)))
 	for err == nil {
 		_, err = full.Write(make([]byte, 4096))
 	}
@@ -300,7 +301,7 @@ func TestSignalDuringATakeoverEndsRun(t *testing.T) {
 	c := startCommand(t, cmd)
 	c.await("the lease", func() bool { return server.Client().Exists(t.Context(), "{/"+name+"}:lease").Val() == 1 })
 	time.Sleep(100 * time.Millisecond) // for redlock to read the answer: if it is slower, the signal ends it as a follower
-	check(t, c.Signal(syscall.SIGTERM))
+	must.Succeed(t, c.Signal(syscall.SIGTERM))
 	time.Sleep(100 * time.Millisecond) // for redlock to handle the signal: if it is slower, the command gets the signal
 	go func() { _, _ = io.Copy(io.Discard, log) }()
 	if code := c.code(); code != 128+int(syscall.SIGTERM) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -52,7 +53,7 @@ func awaitEvent(t *testing.T, events *bufio.Scanner, state string) {
 func TestSidecarThatWaitsForItsWorkEndsAtTheSecondSignal(t *testing.T) {
 	for _, first := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP} {
 		c, events, _ := startSidecar(t, strings.ToLower(redistest.Key(t)), redistest.Single(t))
-		check(t, c.Signal(first))
+		must.Succeed(t, c.Signal(first))
 		awaitEvent(t, events, "stopping")
 		begin := time.Now()
 		go func() {
@@ -70,7 +71,7 @@ func TestSidecarThatWaitsForItsWorkEndsAtTheSecondSignal(t *testing.T) {
 func TestSidecarReleasesTheLeaseAtAHangUp(t *testing.T) {
 	name, redis := strings.ToLower(redistest.Key(t)), redistest.Single(t)
 	c, events, closeStream := startSidecar(t, name, redis)
-	check(t, c.Signal(syscall.SIGHUP))
+	must.Succeed(t, c.Signal(syscall.SIGHUP))
 	awaitEvent(t, events, "stopping")
 	closeStream()
 	if code := c.code(); code != 0 {

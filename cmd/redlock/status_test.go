@@ -9,6 +9,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -33,8 +34,8 @@ func TestStatusShowsTheLeaderInEveryFormat(t *testing.T) {
 		RenewalsMissed            int
 		Since                     time.Time
 	}
-	check(t, json.Unmarshal([]byte(succeed(t, append(args, "-o", "json")...)), &fromJSON))
-	check(t, yaml.Unmarshal([]byte(succeed(t, append(args, "-o", "yaml")...)), &fromYAML))
+	must.Succeed(t, json.Unmarshal([]byte(succeed(t, append(args, "-o", "json")...)), &fromJSON))
+	must.Succeed(t, yaml.Unmarshal([]byte(succeed(t, append(args, "-o", "yaml")...)), &fromYAML))
 	for format, s := range map[string]*struct {
 		Namespace, Name, Identity string
 		Epoch                     int
@@ -73,9 +74,9 @@ func TestStatusListsTheElectionsOfANamespace(t *testing.T) {
 	}
 
 	g, err := prepared(t, "--redis", addr)
-	check(t, err)
+	must.Succeed(t, err)
 	r, err := g.openReader(t.Context())
-	check(t, err)
+	must.Succeed(t, err)
 	defer r.close()
 	if list, complete, err := r.find(t.Context(), "ns", 0); len(list) != 0 || complete || err != nil {
 		t.Errorf("without time to scan: %v, complete %v, %v", list, complete, err)
@@ -92,7 +93,7 @@ func TestTextFromRedisCannotControlTheTerminal(t *testing.T) {
 	}
 	wantFailure(t, []string{"step-down", name, "--redis", addr, "--wait", "0s"}, exitFailure, shown[:1])
 	var text strings.Builder
-	check(t, showText(&text, change{Identity: forged, Epoch: 7, Advertised: "\x1b]0;c\a"}))
+	must.Succeed(t, showText(&text, change{Identity: forged, Epoch: 7, Advertised: "\x1b]0;c\a"}))
 	if _, got, _ := strings.Cut(text.String(), "  "); got != shown+" leads, epoch 7, advertises \ufffd]0;c\ufffd\n" {
 		t.Errorf("watch says %q", got)
 	}
@@ -131,7 +132,7 @@ func TestStatusNamesTheSilentNodeOfThree(t *testing.T) {
 	var s struct {
 		Nodes []struct{ SilentForSeconds float64 }
 	}
-	check(t, json.Unmarshal([]byte(succeed(t, append(args, "-o", "json")...)), &s))
+	must.Succeed(t, json.Unmarshal([]byte(succeed(t, append(args, "-o", "json")...)), &s))
 	if silent := s.Nodes[2].SilentForSeconds; silent > 5 {
 		t.Errorf("after its return it has been silent for %v seconds", silent)
 	}
@@ -142,8 +143,8 @@ func TestStatusNamesTheSilentNodeOfThree(t *testing.T) {
 
 func TestKeyOfAnotherKindIsRefused(t *testing.T) {
 	s := redistest.Start(t)
-	check(t, s.Client().HSet(t.Context(), "{/hash}:lease", "a", "b").Err())
-	check(t, s.Client().Set(t.Context(), "{/lock}:lease", strings.Repeat("0a", 20), time.Hour).Err()) // as other Redlock clients do
+	must.Succeed(t, s.Client().HSet(t.Context(), "{/hash}:lease", "a", "b").Err())
+	must.Succeed(t, s.Client().Set(t.Context(), "{/lock}:lease", strings.Repeat("0a", 20), time.Hour).Err()) // as other Redlock clients do
 	for _, command := range []string{"status", "step-down"} {
 		wantFailure(t, []string{command, "hash", "--redis", s.Addr()}, exitNoElection, "{/hash}:lease", "not an election")
 		wantFailure(t, []string{command, "lock", "--redis", s.Addr()}, exitNoElection, "{/lock}:lease", "not an election")

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -25,19 +26,19 @@ type shell struct {
 func startShell(t *testing.T) *shell {
 	t.Helper()
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
-	check(t, err)
-	check(t, unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0))
+	must.Succeed(t, err)
+	must.Succeed(t, unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0))
 	n, err := unix.IoctlGetInt(int(master.Fd()), unix.TIOCGPTN)
-	check(t, err)
+	must.Succeed(t, err)
 	terminal, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", n), os.O_RDWR|unix.O_NOCTTY, 0)
-	check(t, err)
+	must.Succeed(t, err)
 	defer terminal.Close()
 
 	cmd := exec.Command("bash", "--norc", "--noprofile", "-i")
 	cmd.Env = append(os.Environ(), "PS1=ready> ", role+"=redlock", "TERM=dumb", "LC_ALL=C")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = terminal, terminal, terminal
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
-	check(t, cmd.Start())
+	must.Succeed(t, cmd.Start())
 	s := &shell{t: t, keys: master}
 	copied := make(chan struct{})
 	go func() {
@@ -64,7 +65,7 @@ func startShell(t *testing.T) *shell {
 func (s *shell) press(keys string) {
 	s.t.Helper()
 	_, err := s.keys.WriteString(keys)
-	check(s.t, err)
+	must.Succeed(s.t, err)
 }
 
 // expect waits until text appears on the screen after what was expected before.
@@ -137,8 +138,8 @@ func TestHangUpDoesNotEndAFollowerWithoutATerminal(t *testing.T) {
 	runCandidate(t, addr, "", name, "somebody")
 	c := startCommand(t, exec.Command("setsid", os.Args[0], "run", name, "--redis", addr, "--log-level", "debug", "--", "true"))
 	c.await("the candidate", func() bool { return strings.Contains(c.stderr.String(), "leader=somebody") })
-	check(t, c.Signal(syscall.SIGHUP))
-	check(t, c.Signal(syscall.SIGTERM))
+	must.Succeed(t, c.Signal(syscall.SIGHUP))
+	must.Succeed(t, c.Signal(syscall.SIGTERM))
 	if code := c.code(); code != 128+int(syscall.SIGTERM) {
 		t.Errorf("exit code %d", code)
 	}

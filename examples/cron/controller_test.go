@@ -14,6 +14,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/electiontest"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -36,7 +37,7 @@ func TestStatusNamesRedisAndKeepsWhatItKnew(t *testing.T) {
 
 		// This replica has just started, and its Redis is empty. Without ticks, no new run hides a loss.
 		task.Spec.Suspend = true
-		must(t, api.Update(t.Context(), task))
+		must.Succeed(t, api.Update(t.Context(), task))
 		reconcile(t, startReplica(t, api, electiontest.New(t).Manager), task)
 		if want.Problem, want.Suspended, want.NextScheduleTime = "", true, (metav1.Time{}); task.Status != want {
 			t.Errorf("after the outage the status is %+v, want %+v", task.Status, want)
@@ -76,7 +77,7 @@ func TestDeletionStopsTheRunOfAReplicaThatLags(t *testing.T) {
 		lagging := startReplica(t, newAPI(task), redis.Manager)
 		isRunning := func() bool {
 			status, err := lagging.jobs.Status(t.Context(), jobName(task.Namespace, task.Name))
-			must(t, err)
+			must.Succeed(t, err)
 			return status.Running
 		}
 		if reconcileFor(t, lagging, task, 90*time.Second); !isRunning() {
@@ -92,13 +93,6 @@ func TestDeletionStopsTheRunOfAReplicaThatLags(t *testing.T) {
 			t.Error("the replica that lags goes on with the job")
 		}
 	})
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // newTask returns a Task that the API server has created just now.
@@ -117,13 +111,13 @@ func newAPI(tasks ...client.Object) client.Client {
 func startScheduler(t *testing.T, m *redlock.Manager) *cronjob.Scheduler {
 	t.Helper()
 	jobs, err := cronjob.New(cronjob.Config{Manager: m})
-	must(t, err)
+	must.Succeed(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error)
 	go func() { ended <- jobs.Run(ctx) }()
 	t.Cleanup(func() {
 		cancel()
-		must(t, <-ended)
+		must.Succeed(t, <-ended)
 	})
 	synctest.Wait()
 	return jobs
@@ -139,8 +133,8 @@ func reconcile(t *testing.T, r *reconciler, task *Task) time.Duration {
 	t.Helper()
 	key := client.ObjectKeyFromObject(task)
 	result, err := r.Reconcile(t.Context(), ctrl.Request{NamespacedName: key})
-	must(t, err)
-	must(t, client.IgnoreNotFound(r.api.Get(t.Context(), key, task)))
+	must.Succeed(t, err)
+	must.Succeed(t, client.IgnoreNotFound(r.api.Get(t.Context(), key, task)))
 	return result.RequeueAfter
 }
 

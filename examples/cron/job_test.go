@@ -12,6 +12,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/electiontest"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -71,7 +72,7 @@ func TestTriggerRightAfterSetGivesOneRun(t *testing.T) {
 	for _, age := range []time.Duration{0, 500 * time.Millisecond, 999 * time.Millisecond, 2 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			job, err := jobOf(newTask("report", "@yearly"))
-			must(t, err)
+			must.Succeed(t, err)
 			var runs atomic.Int32
 			job.Run = func(context.Context, time.Time, uint64) error {
 				runs.Add(1)
@@ -79,8 +80,8 @@ func TestTriggerRightAfterSetGivesOneRun(t *testing.T) {
 			}
 			jobs := startScheduler(t, electiontest.New(t).Manager)
 			time.Sleep(age)
-			must(t, jobs.Set(job))
-			must(t, jobs.Trigger(t.Context(), job.Name))
+			must.Succeed(t, jobs.Set(job))
+			must.Succeed(t, jobs.Trigger(t.Context(), job.Name))
 			time.Sleep(5 * time.Minute)
 			if n := runs.Load(); n != 1 {
 				t.Errorf("a Task that is %v old has %d runs, want 1", age, n)

@@ -6,12 +6,13 @@ import (
 
 	"github.com/ndyakov/go-redlock/hack/bench/contender"
 	"github.com/ndyakov/go-redlock/hack/bench/servers"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 func start(t *testing.T, kind servers.StoreKind) *servers.Store {
 	t.Helper()
 	store, err := servers.StartStore(t.Context(), kind)
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(store.Close)
 	return store
 }
@@ -19,28 +20,21 @@ func start(t *testing.T, kind servers.StoreKind) *servers.Store {
 func open(t *testing.T, name string, s contender.Settings) contender.Session {
 	t.Helper()
 	session, err := contender.Open(name, s)
-	must(t, err)
-	t.Cleanup(func() { must(t, session.Close()) })
+	must.Succeed(t, err)
+	t.Cleanup(func() { must.Succeed(t, session.Close()) })
 	return session
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestContendersExclude(t *testing.T) {
 	settings := contender.Settings{Addr: start(t, servers.PlainRedis).Addr, TTL: time.Minute}
 	for _, name := range append([]string{contender.Floor, contender.OursFenced}, contender.Libraries...) {
 		a, b := open(t, name, settings).Mutex("same"), open(t, name, settings).Mutex("same")
-		must(t, a.TryLock(t.Context()))
+		must.Succeed(t, a.TryLock(t.Context()))
 		if b.TryLock(t.Context()) == nil {
 			t.Errorf("%s: two hold the same lease", name)
 		}
-		must(t, a.Unlock(t.Context()))
-		must(t, b.TryLock(t.Context()))
-		must(t, b.Unlock(t.Context()))
+		must.Succeed(t, a.Unlock(t.Context()))
+		must.Succeed(t, b.TryLock(t.Context()))
+		must.Succeed(t, b.Unlock(t.Context()))
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/ndyakov/go-redlock/hack/bench/measure"
 	"github.com/ndyakov/go-redlock/hack/bench/report"
 	"github.com/ndyakov/go-redlock/hack/bench/scenario"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 // TestMain also makes the test binary the child processes that it starts.
@@ -31,14 +32,14 @@ func TestMain(m *testing.M) {
 func TestRunReplacesItsPartOfThePage(t *testing.T) {
 	dir := t.TempDir()
 	page, details := filepath.Join(dir, "benchmarks.md"), filepath.Join(dir, "README.md")
-	must(t, os.WriteFile(details, read(t, "README.md"), 0o600))
-	must(t, os.WriteFile(page, read(t, "../../docs/benchmarks.md"), 0o600))
-	must(t, os.Mkdir(filepath.Join(dir, "benchmarks"), 0o700))
-	must(t, os.WriteFile(filepath.Join(dir, "benchmarks", "results.json"), []byte("{}"), 0o600))
+	must.Succeed(t, os.WriteFile(details, read(t, "README.md"), 0o600))
+	must.Succeed(t, os.WriteFile(page, read(t, "../../docs/benchmarks.md"), 0o600))
+	must.Succeed(t, os.Mkdir(filepath.Join(dir, "benchmarks"), 0o700))
+	must.Succeed(t, os.WriteFile(filepath.Join(dir, "benchmarks", "results.json"), []byte("{}"), 0o600))
 	for _, name := range []string{"pairs-1", "pairs-64"} {
 		o, err := parse([]string{"-rounds", "2", "-page", page, "-details", details, "-run", name})
-		must(t, err)
-		must(t, compare(t.Context(), o))
+		must.Succeed(t, err)
+		must.Succeed(t, compare(t.Context(), o))
 	}
 	both := append(read(t, page), read(t, details)...)
 	for _, want := range []string{`# Benchmarks`, `\| lock and unlock \| \d`, `in 64 goroutines \| \d`, `3 candidates \| no result`} {
@@ -64,7 +65,7 @@ func TestScenariosFillEveryColumn(t *testing.T) {
 			small.Renew = min(small.Renew, 100*time.Millisecond)
 			s.Task, s.Fewer = func(scenario.Size) measure.Task { return small }, nil
 			result, err := s.Run(t.Context(), size)
-			must(t, err)
+			must.Succeed(t, err)
 			for _, c := range result.Contenders {
 				checkContender(t, s, c)
 			}
@@ -96,7 +97,7 @@ func TestCheckRepeatsWhatMissesALimit(t *testing.T) {
 		Task: func(scenario.Size) measure.Task { runs++; return measure.Task{Kind: "unknown"} },
 	}
 	results := new(report.Report)
-	must(t, measureOne(t.Context(), failing, options{check: true}, results))
+	must.Succeed(t, measureOne(t.Context(), failing, options{check: true}, results))
 	if !results.Failed(failing.Name) || runs != mostRuns {
 		t.Errorf("after %d runs Failed is %v, want %d runs and true", runs, results.Failed(failing.Name), mostRuns)
 	}

@@ -9,11 +9,12 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/hack/bench/servers"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 func TestRedisEndsWithClose(t *testing.T) {
 	r, err := servers.StartStore(t.Context(), servers.PlainRedis)
-	must(t, err)
+	must.Succeed(t, err)
 	r.Close()
 	if c, err := net.Dial("tcp", r.Addr); err == nil {
 		_ = c.Close()
@@ -25,12 +26,12 @@ func TestLinkTakesARoundTrip(t *testing.T) {
 	const roundTrip = 40 * time.Millisecond
 	link := start(t, servers.DistantRedis(roundTrip))
 	client := redis.NewClient(&redis.Options{Addr: link.Addr})
-	t.Cleanup(func() { must(t, client.Close()) })
-	must(t, client.Ping(t.Context()).Err())
+	t.Cleanup(func() { must.Succeed(t, client.Close()) })
+	must.Succeed(t, client.Ping(t.Context()).Err())
 
 	for range 3 {
 		begin := time.Now()
-		must(t, client.Ping(t.Context()).Err())
+		must.Succeed(t, client.Ping(t.Context()).Err())
 		if took := time.Since(begin); took < roundTrip {
 			t.Errorf("a round trip took %v, want at least %v", took, roundTrip)
 		}
@@ -43,7 +44,7 @@ func TestLinkTakesARoundTrip(t *testing.T) {
 		}
 		return nil
 	})
-	must(t, err)
+	must.Succeed(t, err)
 	if took := time.Since(begin); took > 50*roundTrip {
 		t.Errorf("a pipeline took %v", took)
 	}

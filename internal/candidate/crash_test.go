@@ -12,6 +12,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/internal/testkit/kubelet"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -75,7 +76,7 @@ func (c *cluster) manager() *redlock.Manager {
 		nodes = append(nodes, bubble.NewLink(server).Client(c.t))
 	}
 	m, err := redlock.NewWithConfig(redlock.Config{}, nodes...)
-	c.must(err)
+	must.Succeed(c.t, err)
 	c.t.Cleanup(func() { _ = m.Close() })
 	return m
 }
@@ -87,7 +88,7 @@ func (c *cluster) start(pod, instance int, hasProof bool) *candidate.Candidate {
 	started, err := candidate.New(candidate.Config{
 		Manager: m, Name: "web", Identity: "web-0", QuorumFencing: true, RetryPeriod: 2 * time.Second, ProofOfDeath: hasProof,
 	})
-	c.must(err)
+	must.Succeed(c.t, err)
 	return started
 }
 
@@ -95,7 +96,7 @@ func (c *cluster) start(pod, instance int, hasProof bool) *candidate.Candidate {
 func (c *cluster) lead(leader *candidate.Candidate) *candidate.Term {
 	c.t.Helper()
 	term, err := leader.Acquire(c.t.Context(), candidate.Attempt{LeaseDuration: ttl})
-	c.must(err)
+	must.Succeed(c.t, err)
 	time.Sleep(time.Second)
 	return term
 }
@@ -103,15 +104,8 @@ func (c *cluster) lead(leader *candidate.Candidate) *candidate.Term {
 func (c *cluster) isHeldFor(reader *candidate.Candidate) bool {
 	c.t.Helper()
 	h, err := reader.Contend(c.t.Context(), ttl)
-	c.must(err)
+	must.Succeed(c.t, err)
 	return h.Held()
-}
-
-func (c *cluster) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
 }
 
 func TestOnlyTheNextInstanceOfItsContainerEndsATerm(t *testing.T) {
@@ -132,7 +126,7 @@ func TestOnlyTheNextInstanceOfItsContainerEndsATerm(t *testing.T) {
 		}
 		term := c.lead(next)
 		terms, err := c.manager().History(t.Context(), next.Keys.Lease, next.Keys.Epoch)
-		if c.must(err); len(terms) != 2 || terms[0].Reason != redlock.EndCrashed || terms[0].Epoch != dead.Epoch || term.Epoch <= dead.Epoch {
+		if must.Succeed(c.t, err); len(terms) != 2 || terms[0].Reason != redlock.EndCrashed || terms[0].Epoch != dead.Epoch || term.Epoch <= dead.Epoch {
 			t.Errorf("the history is %+v", terms)
 		}
 	})
@@ -166,7 +160,7 @@ func TestEndOfACrashedTermEndsNoLockDelay(t *testing.T) {
 			loseTimer(c)
 			term := leader.NewTerm(candidate.Attempt{LeaseDuration: ttl}, 7, time.Now(), false)
 			_, err := term.Copy(c.t.Context(), term.FirstMetadata())
-			c.must(err)
+			must.Succeed(c.t, err)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -196,7 +190,7 @@ func TestCrashesCountUntilATermHasLastedForAnHour(t *testing.T) {
 				lasts = 2 * time.Hour
 			}
 			_, err := leader.Acquire(t.Context(), candidate.Attempt{LeaseDuration: lasts})
-			c.must(err)
+			must.Succeed(c.t, err)
 			time.Sleep(lasts * 3 / 4)
 		}
 	})

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -23,17 +24,10 @@ var usual = Attempt{LeaseDuration: DefaultLeaseDuration, RenewEvery: DefaultRetr
 func inBubble(t *testing.T, test func(*testing.T, *miniredis.Miniredis, Config)) {
 	synctest.Test(t, func(t *testing.T) {
 		server, client := bubble.Redis(t)
-		m := must(redlock.NewSingle(client()))
+		m := must.Get(redlock.NewSingle(client()))
 		defer m.Close()
 		test(t, server, Config{Manager: m, Name: "name", RetryPeriod: DefaultRetryPeriod})
 	})
-}
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
 }
 
 func TestEveryEndOfATermHasItsCauseAndItsReasonInTheHistory(t *testing.T) {
@@ -67,11 +61,11 @@ func TestEveryEndOfATermHasItsCauseAndItsReasonInTheHistory(t *testing.T) {
 					return nil
 				}
 			}
-			a := must(New(cfg))
+			a := must.Get(New(cfg))
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			defer a.Health.Start(ctx)()
-			term := must(a.Acquire(ctx, usual))
+			term := must.Get(a.Acquire(ctx, usual))
 			work := term.Begin(ctx)
 			if a.Leading() != term || From(work) != term || term.StopCause() != nil {
 				t.Fatalf("%s: the term has not begun", c.name)
@@ -83,7 +77,7 @@ func TestEveryEndOfATermHasItsCauseAndItsReasonInTheHistory(t *testing.T) {
 			lost := term.End()
 			_ = term.Release(ctx)
 
-			history := must(cfg.Manager.History(t.Context(), a.Keys.Lease, a.Keys.Epoch))
+			history := must.Get(cfg.Manager.History(t.Context(), a.Keys.Lease, a.Keys.Epoch))
 			if !errors.Is(context.Cause(work), c.cause) || lost != (c.cause == ErrLost) || history[0].Reason != c.reason || a.Leading() != nil {
 				t.Errorf("%s: the cause is %v, lost %v, the history %+v", c.name, context.Cause(work), lost, history)
 			}
@@ -95,7 +89,7 @@ func TestEveryEndOfATermHasItsCauseAndItsReasonInTheHistory(t *testing.T) {
 func TestLeaderDoesNotStepDownWithTheElectionInWhoseWorkItRuns(t *testing.T) {
 	inBubble(t, func(t *testing.T, _ *miniredis.Miniredis, cfg Config) {
 		outer, cancel := context.WithCancelCause(t.Context())
-		term := must(must(New(cfg)).Acquire(outer, usual))
+		term := must.Get(must.Get(New(cfg)).Acquire(outer, usual))
 		term.Begin(outer)
 		cancel(ErrSteppedDown)
 		term.Stop(term.AwaitStopCause(outer))
@@ -107,8 +101,8 @@ func TestLeaderDoesNotStepDownWithTheElectionInWhoseWorkItRuns(t *testing.T) {
 
 func TestAttemptIsContendedDuringATermAndDuringALockDelay(t *testing.T) {
 	inBubble(t, func(t *testing.T, server *miniredis.Miniredis, cfg Config) {
-		a, b := must(New(cfg)), must(New(cfg))
-		must(a.Acquire(t.Context(), usual))
+		a, b := must.Get(New(cfg)), must.Get(New(cfg))
+		must.Get(a.Acquire(t.Context(), usual))
 		if _, err := b.Acquire(t.Context(), usual); !IsContended(err) || !IsTaken(err) {
 			t.Errorf("during a term: %v", err)
 		}
@@ -121,10 +115,10 @@ func TestAttemptIsContendedDuringATermAndDuringALockDelay(t *testing.T) {
 
 func TestJobsAndElectionsOfOneNameShareTheirEpochs(t *testing.T) {
 	inBubble(t, func(t *testing.T, _ *miniredis.Miniredis, cfg Config) {
-		job, elected := NewJob(cfg), must(New(cfg))
+		job, elected := NewJob(cfg), must.Get(New(cfg))
 		for i, c := range []*Candidate{job, job, elected, job, elected, elected, job} {
-			term := must(c.Acquire(t.Context(), usual))
-			if last := must(c.Keys.LastEpoch(t.Context(), cfg.Manager)); term.Epoch != uint64(i+1) || last != term.Epoch {
+			term := must.Get(c.Acquire(t.Context(), usual))
+			if last := must.Get(c.Keys.LastEpoch(t.Context(), cfg.Manager)); term.Epoch != uint64(i+1) || last != term.Epoch {
 				t.Errorf("term %d has the epoch %d, and the last one is %d", i+1, term.Epoch, last)
 			}
 			_ = term.Release(t.Context())
@@ -134,7 +128,7 @@ func TestJobsAndElectionsOfOneNameShareTheirEpochs(t *testing.T) {
 
 func TestRunOfAJobEndsWithErrLost(t *testing.T) {
 	inBubble(t, func(t *testing.T, server *miniredis.Miniredis, cfg Config) {
-		term := must(NewJob(cfg).Acquire(t.Context(), usual))
+		term := must.Get(NewJob(cfg).Acquire(t.Context(), usual))
 		during, cancel := term.RunContext(t.Context())
 		defer cancel()
 		server.Del(term.Lock.Key())

@@ -42,7 +42,7 @@ func TestConnectionThatServesNothingIsReplaced(t *testing.T) {
 			defer running.Wait()
 			defer cancel()
 			running.Go(func() { _ = m.Run(ctx, func() bool { return true }) })
-			testwait.For(t, 20*time.Second, "a new connection is served", func() bool { return m.CanWork(ctx) == nil })
+			testwait.For(t, "a new connection is served", func() bool { return m.CanWork(ctx) == nil })
 		})
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -25,17 +26,10 @@ func inBubble(t *testing.T, test func(*testing.T, *miniredis.Miniredis, Settings
 	synctest.Test(t, func(t *testing.T) {
 		server, client := bubble.Redis(t)
 		m, err := redlock.NewSingle(client())
-		check(t, err)
+		must.Succeed(t, err)
 		defer m.Close()
 		test(t, server, Settings{Manager: m, Identity: "a", Expiry: time.Minute})
 	})
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestAttemptsAreCountedForEachTick(t *testing.T) {
@@ -96,11 +90,11 @@ func TestLastRunAgesByTheClockOfRedis(t *testing.T) {
 	inBubble(t, func(t *testing.T, _ *miniredis.Miniredis, s Settings) {
 		job := s.NewJob("job", logr.Discard())
 		term, err := job.Acquire(t.Context(), 41)
-		check(t, err)
+		must.Succeed(t, err)
 		r := LastRun{}.Begin(time.Now(), "a", term.Epoch, time.Now())
 		r.CountedAgo = time.Second
-		check(t, job.Write(t.Context(), term, r))
-		check(t, term.Release(t.Context()))
+		must.Succeed(t, job.Write(t.Context(), term, r))
+		must.Succeed(t, term.Release(t.Context()))
 		if err := job.Write(t.Context(), term, LastRun{}); !errors.Is(err, redlock.ErrNotHeld) {
 			t.Errorf("after the term Write returns %v", err)
 		}
@@ -113,7 +107,7 @@ func TestLastRunAgesByTheClockOfRedis(t *testing.T) {
 
 func TestLastRunOfFormat1IsAnIdentity(t *testing.T) {
 	inBubble(t, func(t *testing.T, server *miniredis.Miniredis, s Settings) {
-		check(t, server.Set(lastRunKey, "web-1"))
+		must.Succeed(t, server.Set(lastRunKey, "web-1"))
 		server.SetTTL(lastRunKey, Keep-time.Hour)
 		r, err := Read(t.Context(), s.Manager, lastRunKey)
 		if err != nil || r.Identity != "web-1" || r.Outcome != Ended || r.CountedAgo != time.Hour || time.Since(r.Start) != time.Hour {
@@ -128,14 +122,14 @@ func TestGateLetsOneProcessRunEachTick(t *testing.T) {
 		for i := range gates {
 			var err error
 			gates[i], err = NewGate(s, 0)
-			check(t, err)
+			must.Succeed(t, err)
 		}
 		for tick := range 4 {
 			time.Sleep(time.Minute)
 			first, late := gates[tick%2], gates[1-tick%2]
 			turn, err := first.Enter(t.Context(), "job")
-			check(t, err)
-			check(t, turn.Finish(t.Context(), nil))
+			must.Succeed(t, err)
+			must.Succeed(t, turn.Finish(t.Context(), nil))
 			time.Sleep(2 * time.Second) // the lease is free again
 			if _, err := late.Enter(t.Context(), "job"); !candidate.IsContended(err) {
 				t.Fatalf("tick %d: the late process gets %v", tick, err)

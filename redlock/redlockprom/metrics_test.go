@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/redlock/redlockprom"
 )
@@ -88,35 +89,28 @@ func reconnect(t *testing.T, link *bubble.Link, m *redlock.Manager) {
 	t.Fatal("the server cannot be reached")
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // One lease after the other, each with another end.
 func TestMetricsCountWhatHappensToLeases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := bubble.Redis(t)
 		link, theirs := bubble.NewLink(server), bubble.NewLink(server)
 		metrics, registry := redlockprom.New(redlockprom.Config{}), prometheus.NewPedanticRegistry()
-		must(t, registry.Register(metrics))
+		must.Succeed(t, registry.Register(metrics))
 		want(t, registry, nil)
 		m := manager(t, link, redlock.Config{Observer: metrics, Attempts: 1, Expiry: 10 * time.Second})
 		other := manager(t, theirs, redlock.Config{}).NewLock("k")
 		l := m.NewLock("k")
 		ctx := t.Context()
 
-		must(t, l.TryLock(ctx))
+		must.Succeed(t, l.TryLock(ctx))
 		time.Sleep(time.Second)
-		must(t, l.Extend(ctx, 10*time.Second))
+		must.Succeed(t, l.Extend(ctx, 10*time.Second))
 		want(t, registry, map[string]float64{
 			"held": 1, "acquire_duration_seconds acquired": 1, "renewal_duration_seconds": 1,
 		})
-		must(t, l.Unlock(ctx))
+		must.Succeed(t, l.Unlock(ctx))
 
-		must(t, other.TryLock(ctx))
+		must.Succeed(t, other.TryLock(ctx))
 		if err := l.TryLock(ctx); !errors.Is(err, redlock.ErrNotAcquired) {
 			t.Fatal(err)
 		}
@@ -126,20 +120,20 @@ func TestMetricsCountWhatHappensToLeases(t *testing.T) {
 		if v := scrape(t, registry)["waiting"]; v != 1 {
 			t.Errorf("%v calls of Lock are waiting, want 1", v)
 		}
-		must(t, other.Unlock(ctx))
-		must(t, <-got)
+		must.Succeed(t, other.Unlock(ctx))
+		must.Succeed(t, <-got)
 		server.FlushAll()
 		if err := l.Unlock(ctx); !errors.Is(err, redlock.ErrLockLost) {
 			t.Fatal(err)
 		}
 
-		must(t, l.TryLock(ctx))
+		must.Succeed(t, l.TryLock(ctx))
 		server.FlushAll()
 		_ = l.Extend(ctx, time.Minute) // gone
-		must(t, l.TryLock(ctx))
+		must.Succeed(t, l.TryLock(ctx))
 		<-l.Lost()      // expired
 		synctest.Wait() // its key is released in the background
-		must(t, l.TryLock(ctx))
+		must.Succeed(t, l.TryLock(ctx))
 		link.Silence()
 		_ = l.Extend(ctx, time.Minute) // unreachable
 		if err := l.TryLock(ctx); !errors.Is(err, redlock.ErrNotAcquired) {
@@ -149,7 +143,7 @@ func TestMetricsCountWhatHappensToLeases(t *testing.T) {
 		server.FlushAll()
 
 		renewed := m.NewLock("renewed", redlock.WithAutoRenew(time.Second))
-		must(t, renewed.TryLock(ctx))
+		must.Succeed(t, renewed.TryLock(ctx))
 		time.Sleep(500 * time.Millisecond)
 		link.Silence()
 		time.Sleep(1100 * time.Millisecond) // one attempt is over
@@ -189,7 +183,7 @@ func TestMetricsCountWhatHappensToLeases(t *testing.T) {
 			}
 		}
 		families, err := registry.Gather()
-		must(t, err)
+		must.Succeed(t, err)
 		if problems, err := promlint.NewWithMetricFamilies(families).Lint(); len(problems) != 0 || err != nil {
 			t.Errorf("the linter says %v, %v", problems, err)
 		}
@@ -200,7 +194,7 @@ func TestMetricsCountWhatHappensToLeases(t *testing.T) {
 func TestMetricsTellIncompleteReleases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		metrics, registry := redlockprom.New(redlockprom.Config{}), prometheus.NewPedanticRegistry()
-		must(t, registry.Register(metrics))
+		must.Succeed(t, registry.Register(metrics))
 		var nodes []redlock.Node
 		var links []*bubble.Link
 		for range 3 {
@@ -209,10 +203,10 @@ func TestMetricsTellIncompleteReleases(t *testing.T) {
 			links, nodes = append(links, link), append(nodes, link.Client(t))
 		}
 		m, err := redlock.NewRedlock(nodes, redlock.Config{Observer: metrics})
-		must(t, err)
+		must.Succeed(t, err)
 		defer m.Close()
 		l := m.NewLock("k")
-		must(t, l.TryLock(t.Context()))
+		must.Succeed(t, l.TryLock(t.Context()))
 		synctest.Wait() // all three have it
 		links[2].Silence()
 		if err := l.Unlock(t.Context()); err == nil || errors.Is(err, redlock.ErrLockLost) {
@@ -231,11 +225,11 @@ func TestNamesAreBounded(t *testing.T) {
 			Name:     func(key string) string { kind, _, _ := strings.Cut(key, ":"); return kind },
 			MaxNames: 3,
 		}), prometheus.NewPedanticRegistry()
-		must(t, registry.Register(metrics))
+		must.Succeed(t, registry.Register(metrics))
 		m := manager(t, bubble.NewLink(server), redlock.Config{Observer: metrics})
 		for _, kind := range []string{"orders", "bad\xffname", "users", "orders", "carts", "lists"} {
 			for i := range 10 {
-				must(t, m.NewLock(fmt.Sprint(kind, ":", time.Now().UnixNano(), i)).TryLock(t.Context()))
+				must.Succeed(t, m.NewLock(fmt.Sprint(kind, ":", time.Now().UnixNano(), i)).TryLock(t.Context()))
 			}
 			time.Sleep(time.Nanosecond)
 		}
@@ -246,7 +240,7 @@ func TestNamesAreBounded(t *testing.T) {
 			}
 		}
 		families, err := registry.Gather()
-		must(t, err)
+		must.Succeed(t, err)
 		series := 0
 		for _, f := range families {
 			for _, m := range f.GetMetric() {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -22,7 +23,7 @@ type address struct {
 
 func newAddress(t *testing.T, primary *redistest.Server) *address {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	a := &address{listener: listener}
 	a.primary.Store(primary)
 	var group sync.WaitGroup

@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
@@ -64,13 +65,13 @@ func (run run) newCell(t *testing.T, r row, s setup, number int) *cell {
 		cluster = plane.Config
 	}
 	api, err := kubernetes.NewForConfig(cluster)
-	must(t, err)
+	must.Succeed(t, err)
 	c := &cell{
 		pace: run.pace, t: t, row: r, setup: s, cluster: cluster, plane: plane, api: api,
 		namespace: fmt.Sprintf("%s-%s-%d", r.name, s.name, number), leaseName: electionName,
 	}
 	_, err = api.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: c.namespace}}, metav1.CreateOptions{})
-	must(t, err)
+	must.Succeed(t, err)
 	c.create(oldObject)
 	if r.hasPeriodicObject {
 		c.create(periodicObject)
@@ -95,7 +96,7 @@ func (c *cell) inAnotherCluster() *cell {
 
 func (c *cell) startStandby() {
 	host, port, err := net.SplitHostPort(c.redis.Addr())
-	must(c.t, err)
+	must.Succeed(c.t, err)
 	c.standby = redistest.Start(c.t, redistest.WithArgs("--replicaof", host, port))
 	c.await("the standby has the data", func() bool {
 		return strings.Contains(c.standby.Client().Info(c.t.Context(), "replication").Val(), "master_link_status:up")
@@ -154,11 +155,4 @@ func (c *cell) leader() *replica {
 
 func (c *cell) other(r *replica) *replica { return c.replicas[1-r.index] }
 
-func (c *cell) await(what string, holds func() bool) { wait.For(c.t, patience, what, holds) }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+func (c *cell) await(what string, holds func() bool) { wait.Within(c.t, patience, what, holds) }

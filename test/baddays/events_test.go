@@ -7,6 +7,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 // An event takes one step after the other, and returns when it is over.
@@ -84,7 +86,7 @@ func leaseIsLabelled(c *cell) {
 	c.settle()
 	label := []byte(`{"metadata": {"labels": {"team": "platform"}}}`)
 	_, err := c.leases().Patch(c.t.Context(), c.leaseName, types.MergePatchType, label, metav1.PatchOptions{})
-	must(c.t, err)
+	must.Succeed(c.t, err)
 	c.pass(time.Minute)
 }
 

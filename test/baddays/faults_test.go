@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -143,7 +144,7 @@ func (c *cell) forBoth(begin func(*replica) (end func())) (end func()) {
 }
 
 func (c *cell) promoteStandby() {
-	must(c.t, c.standby.Client().Do(c.t.Context(), "REPLICAOF", "NO", "ONE").Err())
+	must.Succeed(c.t, c.standby.Client().Do(c.t.Context(), "REPLICAOF", "NO", "ONE").Err())
 }
 
 func (r *replica) useStandby() {

@@ -22,6 +22,8 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 // gateway is the API server as one replica sees it. It ends TLS and HTTP/2, so that it can disturb single requests while the
@@ -48,9 +50,9 @@ type openedKey struct{}
 
 func newGateway(t *testing.T, cluster *rest.Config) *gateway {
 	target, err := url.Parse(cluster.Host)
-	must(t, err)
+	must.Succeed(t, err)
 	transport, err := rest.TransportFor(cluster)
-	must(t, err)
+	must.Succeed(t, err)
 	silent := log.New(io.Discard, "", 0) // the faults break requests and handshakes all the time
 	g := &gateway{apiServer: &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/apiserver"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 // incident happens to kube-apiserver or etcd itself. All rows with the same incident share one control plane.
@@ -89,18 +90,18 @@ func newControlPlane(t *testing.T, pace pace) *controlPlane {
 		kubeconfig: filepath.Join(t.TempDir(), "kubeconfig"), snapshotDir: t.TempDir(),
 	}
 	user, err := p.AddUser(envtest.User{Name: name}, nil)
-	must(t, err)
+	must.Succeed(t, err)
 	kubeconfig, err := user.KubeConfig()
-	must(t, err)
-	must(t, os.WriteFile(p.kubeconfig, kubeconfig, 0o600))
+	must.Succeed(t, err)
+	must.Succeed(t, os.WriteFile(p.kubeconfig, kubeconfig, 0o600))
 	api, err := kubernetes.NewForConfig(p.Config)
-	must(t, err)
+	must.Succeed(t, err)
 	_, err = api.RbacV1().ClusterRoleBindings().Create(t.Context(), &rbacv1.ClusterRoleBinding{
 		ObjectMeta: metav1.ObjectMeta{Name: name},
 		Subjects:   []rbacv1.Subject{{Kind: rbacv1.UserKind, Name: name}},
 		RoleRef:    rbacv1.RoleRef{Kind: "ClusterRole", Name: "cluster-admin"},
 	}, metav1.CreateOptions{})
-	must(t, err)
+	must.Succeed(t, err)
 	return p
 }
 
@@ -118,7 +119,7 @@ func (c *cell) awaitIncident() (from, end time.Time) {
 	case <-time.After(2 * patience):
 		c.t.Fatal("the incident does not end")
 	}
-	must(c.t, c.plane.err)
+	must.Succeed(c.t, c.plane.err)
 	c.t.Logf("the incident lasted from %s to %s", c.plane.from.Format(clockFormat), c.plane.end.Format(clockFormat))
 	return c.plane.from, c.plane.end
 }

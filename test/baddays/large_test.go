@@ -15,6 +15,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 // All cells of the stage large watch the same objects. These objects are up to date, so a controller only reads them.
@@ -28,9 +30,9 @@ func createManyObjects(t *testing.T, cluster *rest.Config) {
 	cluster = rest.CopyConfig(cluster)
 	cluster.QPS, cluster.Timeout = -1, patience
 	api, err := kubernetes.NewForConfig(cluster)
-	must(t, err)
+	must.Succeed(t, err)
 	_, err = api.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: largeNamespace}}, metav1.CreateOptions{})
-	must(t, err)
+	must.Succeed(t, err)
 	data := map[string]string{"text": strings.Repeat("x", objectSize)}
 	var writers sync.WaitGroup
 	errs := make([]error, 32)
@@ -43,7 +45,7 @@ func createManyObjects(t *testing.T, cluster *rest.Config) {
 		})
 	}
 	writers.Wait()
-	must(t, errors.Join(errs...))
+	must.Succeed(t, errors.Join(errs...))
 }
 
 // recoveryFromSIGTERM measures from the signal, and gives the memory that the follower had before it.

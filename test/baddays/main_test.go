@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/apiserver"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 var (
@@ -38,13 +39,13 @@ func TestBadDays(t *testing.T) {
 	text := tables(results) + "\n" + describeMachine(t, server, loadBefore)
 	fmt.Print("\n", text, "\n")
 	if *pageFile != "" && *longestOutage == 0 && isComplete(results) && !t.Failed() {
-		must(t, rewrite(*pageFile, text))
+		must.Succeed(t, rewrite(*pageFile, text))
 	}
 }
 
 func selectRows(t *testing.T, from []row) (results []*result) {
 	pattern, err := regexp.Compile(*rowPattern)
-	must(t, err)
+	must.Succeed(t, err)
 	var names []string
 	for _, r := range from {
 		names = append(names, r.name)

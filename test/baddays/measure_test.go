@@ -11,6 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coordinationv1client "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	"k8s.io/utils/ptr"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 const aftermath = 3 * leaseDuration // the end of an outage can end a term too
@@ -81,7 +83,7 @@ func costOfALateRedis(c *cell) cost {
 
 func costOfAnEmptyLease(c *cell) cost {
 	_, err := c.leases().Create(c.t.Context(), &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: c.leaseName}}, metav1.CreateOptions{})
-	must(c.t, err)
+	must.Succeed(c.t, err)
 	return c.costWithAftermath(c.install())
 }
 
@@ -91,7 +93,7 @@ func costOfAReinstallation(c *cell) cost {
 	c.other(leader).delete()
 	leader.delete()
 	if c.setup.hasLease {
-		must(c.t, c.leases().Delete(c.t.Context(), c.leaseName, metav1.DeleteOptions{}))
+		must.Succeed(c.t, c.leases().Delete(c.t.Context(), c.leaseName, metav1.DeleteOptions{}))
 	}
 	return c.costWithAftermath(c.install())
 }
@@ -136,7 +138,7 @@ func (c *cell) leaseHolder() string {
 	if apierrors.IsNotFound(err) {
 		return ""
 	}
-	must(c.t, err)
+	must.Succeed(c.t, err)
 	return ptr.Deref(lease.Spec.HolderIdentity, "")
 }
 

@@ -18,7 +18,7 @@ const promptly = time.Second
 
 // create creates a ConfigMap. It retries, because the API server needs a moment to forget a webhook.
 func (c *cell) create(name string) {
-	wait.ForSuccess(c.t, patience, "the object "+name+" is created", func() error {
+	wait.ForSuccess(c.t, "the object "+name+" is created", func() error {
 		object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name}}
 		_, err := c.api.CoreV1().ConfigMaps(c.namespace).Create(c.t.Context(), object, metav1.CreateOptions{})
 		return client.IgnoreAlreadyExists(err)

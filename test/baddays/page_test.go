@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/discovery"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/apiserver"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -120,9 +121,9 @@ func (r *result) cellText(s setup) string {
 
 func describeMachine(t *testing.T, server *apiserver.Server, loadBefore string) string {
 	client, err := discovery.NewDiscoveryClientForConfig(server.Config)
-	must(t, err)
+	must.Succeed(t, err)
 	kubernetes, err := client.ServerVersion()
-	must(t, err)
+	must.Succeed(t, err)
 	return fmt.Sprintf("Measured on %s, on %s/%s with %d cores, with Go %s, %s and kube-apiserver %s.\n"+
 		"The load average was %s before the run and %s after it.\n",
 		time.Now().Format(time.DateOnly), runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), strings.TrimPrefix(runtime.Version(), "go"),

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/kubelet"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/port"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
@@ -60,19 +61,19 @@ func (c *cell) newReplica(index int) *replica {
 	r.toRedis = redistest.NewProxy(t, r.redisAddress.listener.Addr().String())
 
 	probeAddr, release, err := port.Reserve()
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(release)
 	r.probeAddr = probeAddr
 
 	r.log, err = os.Create(filepath.Join(cmp.Or(*logDir, t.TempDir()), fmt.Sprintf("%s-%s-%d.log", c.namespace, c.leaseName, index)))
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = r.log.Close() })
 	return r
 }
 
 // issueToken puts a new token into the kubeconfig, and revokes the previous one.
 func (r *replica) issueToken() {
-	must(r.cell.t, r.gateway.issueKubeconfig(r.kubeconfig, r.toAPI.Addr()))
+	must.Succeed(r.cell.t, r.gateway.issueKubeconfig(r.kubeconfig, r.toAPI.Addr()))
 }
 
 func (r *replica) args() []string {

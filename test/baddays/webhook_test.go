@@ -14,6 +14,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 const webhookTimeout = 10 * time.Second // This is the default of Kubernetes.
@@ -62,6 +64,6 @@ func (c *cell) addWebhook(policy registrationv1.FailurePolicyType, handler http.
 			AdmissionReviewVersions: []string{"v1"},
 		}},
 	}, metav1.CreateOptions{})
-	must(c.t, err)
-	return func() { must(c.t, webhooks.Delete(c.t.Context(), c.namespace, metav1.DeleteOptions{})) }
+	must.Succeed(c.t, err)
+	return func() { must.Succeed(c.t, webhooks.Delete(c.t.Context(), c.namespace, metav1.DeleteOptions{})) }
 }

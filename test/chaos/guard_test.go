@@ -43,7 +43,7 @@ func TestRestartGuardDoesNotTrustAClockThatIsSetForward(t *testing.T) {
 func (s *server) setForward(t *testing.T, off time.Duration) {
 	t.Helper()
 	s.set(t, off)
-	wait.For(t, patience, fmt.Sprint("the server reports an uptime of an hour, with a clock that is off by ", off), func() bool {
+	wait.Within(t, patience, fmt.Sprint("the server reports an uptime of an hour, with a clock that is off by ", off), func() bool {
 		seconds := s.Client().InfoMap(t.Context(), "server").Item("Server", "uptime_in_seconds")
 		up, err := time.ParseDuration(seconds + "s")
 		return err == nil && up >= time.Hour

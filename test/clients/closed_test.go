@@ -8,6 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -32,7 +33,7 @@ func TestClosedClient(t *testing.T) {
 
 		begin := time.Now()
 		for _, c := range clients {
-			must(t, c.Close())
+			must.Succeed(t, c.Close())
 		}
 		for name, call := range map[string]func() error{
 			"TryLock": func() error { return m.NewLock("other").TryLock(t.Context()) },
@@ -79,6 +80,6 @@ func TestClosedClientOfOneServer(t *testing.T) {
 	closed := newClient(t, d.proxies[0].Addr(), func(*redis.Options) {})
 	m := newManager(t, patient, closed, plain(t, d.proxies[1].Addr()), plain(t, d.proxies[2].Addr()))
 	key := redistest.Key(t)
-	wantLife(t, m, d.manager(t, plain, patient), key, key+"-fence", func() { must(t, closed.Close()) })
+	wantLife(t, m, d.manager(t, plain, patient), key, key+"-fence", func() { must.Succeed(t, closed.Close()) })
 	d.wantFree(t, key, expiry+soon)
 }

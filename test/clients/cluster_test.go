@@ -13,6 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -72,7 +73,7 @@ func TestOddClientsOfACluster(t *testing.T) {
 	t.Parallel()
 	c := redistest.StartCluster(t)
 	for _, s := range c.Servers() {
-		must(t, s.Client().ConfigResetStat(t.Context()).Err())
+		must.Succeed(t, s.Client().ConfigResetStat(t.Context()).Err())
 	}
 	var masters []*redistest.Server
 	t.Run("life", func(t *testing.T) {
@@ -105,7 +106,7 @@ func TestOddClientsOfACluster(t *testing.T) {
 func commandsForLeases(t *testing.T, s *redistest.Server) (n int) {
 	t.Helper()
 	stats, err := s.Client().InfoMap(t.Context(), "commandstats").Result()
-	must(t, err)
+	must.Succeed(t, err)
 	for name := range stats["Commandstats"] {
 		switch command := strings.TrimPrefix(name, "cmdstat_"); command {
 		case "get", "pttl", "ttl", "eval", "evalsha", "exists":

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -112,7 +113,7 @@ func TestHookThatRefuses(t *testing.T) {
 		wantReleased(t, l.Unlock(t.Context()))
 		select {
 		case err := <-waited:
-			must(t, err)
+			must.Succeed(t, err)
 			wantReleased(t, next.Unlock(t.Context()))
 		case <-time.After(soon):
 			t.Error("who waited does not have the lease")

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 	"go.uber.org/goleak"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -93,7 +94,7 @@ func onOneAndThree(t *testing.T, f func(t *testing.T, d *deployment)) {
 func (d *deployment) wantFree(t *testing.T, key string, within time.Duration) {
 	t.Helper()
 	for i, s := range d.servers {
-		wait.For(t, within, fmt.Sprintf("%q is gone from server %d", key, i), func() bool {
+		wait.Within(t, within, fmt.Sprintf("%q is gone from server %d", key, i), func() bool {
 			return s.Client().Exists(context.Background(), key).Val() == 0
 		})
 	}
@@ -124,21 +125,24 @@ func wantLife(t *testing.T, holder, waiter *redlock.Manager, key, counter string
 	if err := first.Lock(ctx); err != nil {
 		t.Fatalf("Lock: %v", err)
 	}
-	wait.For(t, soon, "TryLock says that somebody has it", func() bool {
+	wait.Within(t, soon, "TryLock says that somebody has it", func() bool {
 		var q *redlock.QuorumError
 		return errors.As(newLock(waiter).TryLock(ctx), &q) && q.Contended()
 	})
+
 	waited := make(chan error, 1)
 	go func() { waited <- second.Lock(ctx) }()
 
-	wait.For(t, soon, "Holder finds it", func() bool {
+	wait.Within(t, soon, "Holder finds it", func() bool {
 		h, held, err := waiter.Holder(ctx, key)
 		return err == nil && held && h.Metadata == t.Name() && h.FencingToken == first.FencingToken()
 	})
-	wait.For(t, soon, "LastToken is the lease's", func() bool {
+
+	wait.Within(t, soon, "LastToken is the lease's", func() bool {
 		last, err := waiter.LastToken(ctx, counter)
 		return err == nil && last == first.FencingToken()
 	})
+
 	disturb()
 	wantRenewed(t, waiter, first)
 	if err := first.Extend(ctx, expiry); err != nil {
@@ -161,10 +165,11 @@ func wantRenewed(t *testing.T, m *redlock.Manager, leases ...*redlock.Lock) {
 	const several = 5 * renewEvery
 	time.Sleep(several)
 	for _, l := range leases {
-		wait.For(t, soon, l.Key()+" has been renewed", func() bool {
+		wait.Within(t, soon, l.Key()+" has been renewed", func() bool {
 			left, err := m.TTL(t.Context(), l.Key())
 			return err == nil && left > expiry-several && left <= expiry
 		})
+
 		if !l.Held() {
 			t.Fatal("the lease is lost, although it is renewed")
 		}
@@ -180,17 +185,10 @@ func wantReleased(t *testing.T, err error) {
 	}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // acquire waits for a free lease.
 func acquire(t *testing.T, l *redlock.Lock) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	must(t, l.Lock(ctx))
+	must.Succeed(t, l.Lock(ctx))
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -15,7 +16,7 @@ import (
 func init() {
 	odd["AutoPipeline"] = func(t *testing.T, addr string) redlock.Node {
 		ap, err := newClient(t, addr, func(*redis.Options) {}).AutoPipeline()
-		must(t, err)
+		must.Succeed(t, err)
 		t.Cleanup(func() { _ = ap.Close() })
 		return ap
 	}
@@ -28,12 +29,12 @@ func TestMultiDBClientIsRefused(t *testing.T) {
 		{Options: &redis.Options{Addr: servers[0].Addr()}},
 		{Options: &redis.Options{Addr: servers[1].Addr()}},
 	}})
-	must(t, err)
+	must.Succeed(t, err)
 	closing(t, multi)
 	blocking, err := multi.AutoPipeline()
-	must(t, err)
+	must.Succeed(t, err)
 	async, err := multi.AsyncAutoPipeline()
-	must(t, err)
+	must.Succeed(t, err)
 
 	for name, node := range map[string]redlock.Node{
 		"itself":                   multi,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -88,7 +89,7 @@ func TestOddClientThatLosesAReply(t *testing.T) {
 			for i, options := range [][]redlock.LockOption{nil, {redlock.WithQuorumFencing("fence")}} {
 				m := d.manager(t, s, redlock.Config{Expiry: time.Minute, Attempts: 1})
 				acquire(t, m.NewLock("first")) // there is a connection
-				must(t, d.servers[0].Client().Del(t.Context(), "first").Err())
+				must.Succeed(t, d.servers[0].Client().Del(t.Context(), "first").Err())
 				key := fmt.Sprintf("lost-reply-%d", i)
 				d.proxies[0].CutOnReply(key)
 				l := m.NewLock(key, options...)

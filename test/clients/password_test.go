@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/auth"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -83,7 +84,7 @@ var logins = map[string]func(v *vault) setup{
 func (d *deployment) setPassword(t *testing.T, password string) {
 	t.Helper()
 	for _, s := range d.servers {
-		must(t, s.Client().ACLSetUser(t.Context(), user, "on", "resetpass", ">"+password, "allkeys", "allchannels", "+@all").Err())
+		must.Succeed(t, s.Client().ACLSetUser(t.Context(), user, "on", "resetpass", ">"+password, "allkeys", "allchannels", "+@all").Err())
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -59,7 +60,7 @@ type status struct {
 
 func (j *journal) status(v version, name string) (s status) {
 	j.t.Helper()
-	check(j.t, json.Unmarshal([]byte(j.run(v, "status", name, "-o", "json")), &s))
+	must.Succeed(j.t, json.Unmarshal([]byte(j.run(v, "status", name, "-o", "json")), &s))
 	return s
 }
 
@@ -70,7 +71,7 @@ func (j *journal) history(v version) (lines []string) {
 		Epoch            int
 		Identity, Reason string
 	}
-	check(j.t, json.Unmarshal([]byte(j.run(v, "history", controller, "-o", "json")), &terms))
+	must.Succeed(j.t, json.Unmarshal([]byte(j.run(v, "history", controller, "-o", "json")), &terms))
 	for _, term := range terms {
 		lines = append(lines, strings.TrimSpace(fmt.Sprintln(term.Epoch, term.Identity, term.Reason)))
 	}
@@ -82,7 +83,7 @@ func usage(t *testing.T, v version) (all []string) {
 	t.Helper()
 	find := func(pattern string, args ...string) [][]string {
 		help, err := exec.Command(v.path("command"), append(args, "--help")...).Output()
-		check(t, err)
+		must.Succeed(t, err)
 		return regexp.MustCompile(pattern).FindAllStringSubmatch(string(help), -1)
 	}
 	for _, sub := range find(`(?m)^  ([a-z][a-z-]*) +[A-Z]`) {

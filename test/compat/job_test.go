@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/cronjob"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -31,10 +32,10 @@ func TestLastRunOfAReleaseIsReadWholeAndItsProcessesObeyOrIgnoreRequests(t *test
 			Fence                         uint64
 		}
 		_, stored, _ := strings.Cut(j.client().Get(t.Context(), "{"+namespace+"/"+job+"}:last-run").Val(), ":")
-		check(t, json.Unmarshal([]byte(stored), &old))
+		must.Succeed(t, json.Unmarshal([]byte(stored), &old))
 
 		m, err := redlock.NewSingle(j.client(), redlock.Config{OperationTimeout: 2 * time.Second})
-		check(t, err)
+		must.Succeed(t, err)
 		defer m.Close()
 		jobs, err := cronjob.New(cronjob.Config{Manager: m, Namespace: namespace}, cronjob.Job{
 			Name: job, Schedule: cronjob.Every(200 * time.Millisecond),
@@ -43,8 +44,8 @@ func TestLastRunOfAReleaseIsReadWholeAndItsProcessesObeyOrIgnoreRequests(t *test
 				return nil
 			},
 		})
-		check(t, err)
-		check(t, jobs.Suspend(t.Context(), job))
+		must.Succeed(t, err)
+		must.Succeed(t, jobs.Suspend(t.Context(), job))
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		running.Go(func() { _ = jobs.Run(ctx) })
@@ -67,7 +68,7 @@ func TestLastRunOfAReleaseIsReadWholeAndItsProcessesObeyOrIgnoreRequests(t *test
 			if _, runs := j.replay(); len(runs) != len(before) {
 				t.Errorf("the release runs a suspended job: %q", runs[len(before):])
 			}
-			check(t, jobs.Resume(t.Context(), job))
+			must.Succeed(t, jobs.Resume(t.Context(), job))
 		}
 		j.awaitRuns(2)
 	})
@@ -80,7 +81,7 @@ func TestReleaseGoesOnAfterACancelledRunAndAfterForget(t *testing.T) {
 		}
 		j := newJournal(t, "redis://"+redistest.Start(t).Addr())
 		m, err := redlock.NewSingle(j.client(), redlock.Config{OperationTimeout: 2 * time.Second})
-		check(t, err)
+		must.Succeed(t, err)
 		defer m.Close()
 		began := make(chan struct{})
 		jobs, err := cronjob.New(cronjob.Config{Manager: m, Namespace: namespace}, cronjob.Job{
@@ -91,13 +92,13 @@ func TestReleaseGoesOnAfterACancelledRunAndAfterForget(t *testing.T) {
 				return ctx.Err()
 			},
 		})
-		check(t, err)
+		must.Succeed(t, err)
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		running.Go(func() { _ = jobs.Run(ctx) })
 		<-began
 		jobs.Remove(job)
-		check(t, jobs.Stop(t.Context(), job))
+		must.Succeed(t, jobs.Stop(t.Context(), job))
 		var s cronjob.Status
 		await(t, "the run is cancelled", func() bool {
 			s, err = jobs.Status(t.Context(), job)
@@ -110,10 +111,10 @@ func TestReleaseGoesOnAfterACancelledRunAndAfterForget(t *testing.T) {
 		j.awaitRuns(2)
 		leave()
 		text, err := os.ReadFile(j.file.Name())
-		if check(t, err); strings.Contains(string(text), fmt.Sprint(" ", s.LastTick.UnixMilli())) {
+		if must.Succeed(t, err); strings.Contains(string(text), fmt.Sprint(" ", s.LastTick.UnixMilli())) {
 			t.Errorf("the release takes the cancelled tick over:\n%s", text)
 		}
-		check(t, jobs.Forget(t.Context(), job))
+		must.Succeed(t, jobs.Forget(t.Context(), job))
 		j.join(release, "cronjob", "again")
 		j.awaitRuns(2) // which also checks that the fencing tokens keep growing
 	})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 )
 
@@ -26,14 +27,14 @@ type journal struct {
 
 func newJournal(t *testing.T, url string) *journal {
 	file, err := os.OpenFile(filepath.Join(t.TempDir(), "journal"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	check(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = file.Close() })
 	return &journal{t, url, file}
 }
 
 func (j *journal) client() *redis.Client {
 	options, err := redis.ParseURL(j.url)
-	check(j.t, err)
+	must.Succeed(j.t, err)
 	client := redis.NewClient(options)
 	j.t.Cleanup(func() { _ = client.Close() })
 	return client
@@ -57,13 +58,13 @@ func (j *journal) join(v version, pkg, identity string) (leave func()) {
 func (j *journal) startUntilLeft(cmd *exec.Cmd, identity string) (_ *process.Process, leave func()) {
 	j.t.Helper()
 	stdin, err := cmd.StdinPipe()
-	check(j.t, err)
+	must.Succeed(j.t, err)
 	p := j.start(cmd)
 	return p, func() {
 		j.t.Helper()
 		_ = stdin.Close()
 		await(j.t, identity+" has stopped", p.HasExited)
-		check(j.t, p.Err())
+		must.Succeed(j.t, p.Err())
 	}
 }
 
@@ -72,7 +73,7 @@ func (j *journal) startUntilLeft(cmd *exec.Cmd, identity string) (_ *process.Pro
 func (j *journal) replay() (leading map[string]int, terms []string) {
 	j.t.Helper()
 	text, err := os.ReadFile(j.file.Name())
-	check(j.t, err)
+	must.Succeed(j.t, err)
 	leading = make(map[string]int)
 	leaders, epochs, lastTick := make(map[int]string), make(map[int]uint64), int64(0)
 	for line := range strings.Lines(string(text)) {

@@ -50,14 +50,7 @@ func forEachRelease(t *testing.T, test func(t *testing.T, release version)) {
 	}
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func await(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	wait.For(t, patience, what, ok)
+	wait.Within(t, patience, what, ok)
 }

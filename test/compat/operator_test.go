@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/apiserver"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
@@ -78,12 +79,12 @@ func (d *deployment) startPair(first, second image) (leader, follower *pod) {
 func (d *deployment) kill(leader *pod) {
 	leader.process.Kill()
 	_, err := fmt.Fprintln(d.file, "end", leader.identity, 0, 0)
-	check(d.t, err)
+	must.Succeed(d.t, err)
 }
 
 func (d *deployment) awaitLeader(p *pod, within time.Duration) {
 	d.t.Helper()
-	wait.For(d.t, within, p.identity+" leads", func() bool {
+	wait.Within(d.t, within, p.identity+" leads", func() bool {
 		leading, _ := d.replay()
 		return leading[p.identity] == 1
 	})

@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
@@ -27,7 +28,7 @@ func documentedUsers(t *testing.T, release version) (elections map[string]string
 		page = "docs/acl.md"
 	}
 	guide, err := os.ReadFile(release.path(page))
-	check(t, err)
+	must.Succeed(t, err)
 	elections = make(map[string]string)
 	for i, line := range regexp.MustCompile(`(?m)^ACL SETUSER elector (.*)$`).FindAllStringSubmatch(string(guide), -1) {
 		switch rules := line[1]; {
@@ -52,7 +53,7 @@ func TestDocumentedUserKeepsWorking(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				server := redistest.Start(t)
-				check(t, server.Client().ACLSetUser(t.Context(), "elector", strings.Fields(rules)...).Err())
+				must.Succeed(t, server.Client().ACLSetUser(t.Context(), "elector", strings.Fields(rules)...).Err())
 				use(newJournal(t, "redis://elector:PASSWORD@"+server.Addr()))
 				for _, key := range optional {
 					if strings.Contains(rules, key) && len(server.Client().Keys(t.Context(), "*"+key).Val()) == 0 {
@@ -134,18 +135,18 @@ func newElector(t *testing.T, m *redlock.Manager, identity string, callbacks lea
 		Manager: m, Namespace: namespace, Name: controller, Identity: identity, Callbacks: callbacks, ReleaseOnCancel: true,
 		LeaseDuration: leaseDuration, RenewDeadline: renewDeadline, RetryPeriod: retryPeriod,
 	})
-	check(t, err)
+	must.Succeed(t, err)
 	return func(ctx context.Context) { _ = e.Run(ctx) }
 }
 
 func newLeaderElector(t *testing.T, m *redlock.Manager, identity string, callbacks leaderelection.LeaderCallbacks) func(context.Context) {
 	lock, err := resourcelock.New(resourcelock.Config{Manager: m, Namespace: namespace, Name: controller, Identity: identity})
-	check(t, err)
+	must.Succeed(t, err)
 	e, err := leaderelection.NewLeaderElector(leaderelection.LeaderElectionConfig{
 		Lock: lock, Callbacks: callbacks, ReleaseOnCancel: true,
 		LeaseDuration: leaseDuration, RenewDeadline: renewDeadline, RetryPeriod: retryPeriod,
 	})
-	check(t, err)
+	must.Succeed(t, err)
 	return e.Run
 }
 
@@ -154,7 +155,7 @@ func handOver(j *journal, candidate newCandidate) {
 	t := j.t
 	client := j.client()
 	m, err := redlock.NewSingle(client, redlock.Config{OperationTimeout: 2 * time.Second})
-	check(t, err)
+	must.Succeed(t, err)
 	defer m.Close()
 	var leader atomic.Value
 	var running sync.WaitGroup

@@ -44,7 +44,7 @@ func TestReadmeProgramReleasesAtSIGTERMAndFailsAfterALoss(t *testing.T) {
 	binary := buildReadmeProgram(t, server.Addr())
 	startLeader := func() *process.Logged {
 		p := process.StartLogged(t, "hello", exec.Command(binary))
-		wait.For(t, patience, "the program leads", func() bool { return strings.Contains(p.Log(), "leading with epoch") })
+		wait.Within(t, patience, "the program leads", func() bool { return strings.Contains(p.Log(), "leading with epoch") })
 		return p
 	}
 

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // operator is a replica of testdata/operator.
@@ -34,7 +35,7 @@ func (o operator) find(pattern string) string {
 
 func (o operator) await(pattern string) string {
 	o.t.Helper()
-	eventually(o.t, "the log has "+pattern, func() bool { return o.find(pattern) != "" })
+	wait.For(o.t, "the log has "+pattern, func() bool { return o.find(pattern) != "" })
 	return o.find(pattern)
 }
 
@@ -53,7 +54,7 @@ const reconciling = `"Reconciling".* epoch=(\d+)`
 // replace ends the leader o, which next must have followed so far, and returns the epoch of next.
 func (o operator) replace(next operator) uint64 {
 	o.t.Helper()
-	eventually(o.t, "the new replica is ready", next.isReady)
+	wait.For(o.t, "the new replica is ready", next.isReady)
 	time.Sleep(5 * time.Second)
 	if next.find(reconciling) != "" {
 		o.t.Fatal("two replicas reconcile")
@@ -107,7 +108,7 @@ func TestOperatorAdoptsTheLibrary(t *testing.T) {
 		t.Error("the replica with a wrong password is ready, works, or logs it")
 	}
 	follower := start(address, password)
-	eventually(t, "the follower is ready", follower.isReady)
+	wait.For(t, "the follower is ready", follower.isReady)
 	server.Kill()
 	time.Sleep(3 * time.Second)
 	if !follower.isReady() {

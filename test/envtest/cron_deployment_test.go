@@ -11,6 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 // deploy applies the Deployment, and returns the user of its Pods. There is no kubelet, so the test starts the replicas itself.
@@ -19,12 +21,12 @@ func (c *cronCluster) deploy() (user string) {
 	all := c.read("deploy/deployment.yaml")
 	deployment := only[appsv1.Deployment](c.t, all, "Deployment")
 	c.pod = deployment.Spec.Template.Spec
-	c.must(client.IgnoreAlreadyExists(c.api.Create(c.t.Context(), all[0], client.FieldValidation("Strict"))))
+	must.Succeed(c.t, client.IgnoreAlreadyExists(c.api.Create(c.t.Context(), all[0], client.FieldValidation("Strict"))))
 	c.checkIsRestricted()
 
 	container := c.pod.Containers[0]
 	_, port, err := net.SplitHostPort(flagOf(c.t, container, "health-probe-bind-address"))
-	c.must(err)
+	must.Succeed(c.t, err)
 	if probed := portOf(c.t, container, container.LivenessProbe.HTTPGet.Port.StrVal); probed != port {
 		c.t.Errorf("the liveness probe asks port %s, and the controller listens on %s", probed, port)
 	}
@@ -39,9 +41,9 @@ func (c *cronCluster) checkIsRestricted() {
 	c.t.Helper()
 	labels := map[string]string{"pod-security.kubernetes.io/enforce": "restricted"}
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "restricted-", Labels: labels}}
-	c.must(c.api.Create(c.t.Context(), namespace))
+	must.Succeed(c.t, c.api.Create(c.t.Context(), namespace))
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace.Name, Name: "replica"}, Spec: *c.pod.DeepCopy()}
-	c.must(c.api.Create(c.t.Context(), pod.DeepCopy(), client.DryRunAll))
+	must.Succeed(c.t, c.api.Create(c.t.Context(), pod.DeepCopy(), client.DryRunAll))
 	pod.Spec.SecurityContext = nil
 	if err := c.api.Create(c.t.Context(), pod, client.DryRunAll); err == nil {
 		c.t.Error("a Pod may run as anybody: this check shows nothing")

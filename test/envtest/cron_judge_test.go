@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/cronjob"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/terms"
 )
 
@@ -174,7 +175,7 @@ func (c *cronCluster) reconciles() (sum int) {
 			c.t.Fatalf("replica %d does not count its reconciles", r.Pid())
 		}
 		n, err := strconv.Atoi(match[1])
-		c.must(err)
+		must.Succeed(c.t, err)
 		sum += n
 	}
 	return sum

@@ -22,7 +22,9 @@ import (
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/internal/testkit/command"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 const (
@@ -47,40 +49,34 @@ func newCronCluster(t *testing.T) *cronCluster {
 	c := &cronCluster{t: t}
 	c.redis = redistest.Start(t, redistest.WithArgs("--requirepass", cronPassword))
 	binary, err := command.BuildProgram(t.TempDir(), "examples/cron", "-race")
-	c.must(err)
+	must.Succeed(c.t, err)
 	c.binary = binary
 	c.api, c.namespace = newNamespace(t)
 	for _, obj := range slices.Concat(c.read("deploy/crd.yaml"), c.read("deploy/rbac.yaml")) {
-		c.must(client.IgnoreAlreadyExists(c.api.Create(t.Context(), obj)))
+		must.Succeed(c.t, client.IgnoreAlreadyExists(c.api.Create(t.Context(), obj)))
 	}
-	eventually(t, "the API server accepts the sample", func() bool {
+	wait.For(t, "the API server accepts the sample", func() bool {
 		return c.api.Create(t.Context(), c.sample(), client.DryRunAll) == nil
 	})
+
 	t.Cleanup(func() { // the replicas of a later test would run these Tasks too
-		c.must(c.api.DeleteAllOf(context.Background(), c.sample(), client.InNamespace(c.namespace)))
+		must.Succeed(c.t, c.api.DeleteAllOf(context.Background(), c.sample(), client.InNamespace(c.namespace)))
 	})
 	account := c.deploy()
 	c.kubeconfig = kubeconfigAs(t, func(user *clientcmdapi.AuthInfo) { user.Impersonate = account })
 
 	conn, err := connect.To("redis://:" + cronPassword + "@" + c.redis.Addr())
-	c.must(err)
+	must.Succeed(c.t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	c.admin, err = cronjob.New(cronjob.Config{Manager: conn.Manager, Namespace: "tasks"})
-	c.must(err)
+	must.Succeed(c.t, err)
 	return c
-}
-
-func (c *cronCluster) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
 }
 
 func (c *cronCluster) read(file string) manifests {
 	c.t.Helper()
 	data, err := os.ReadFile(filepath.Join(cronExample, file))
-	c.must(err)
+	must.Succeed(c.t, err)
 	return decode(c.t, data)
 }
 
@@ -115,20 +111,21 @@ func (c *cronCluster) startWith(kubeconfig string) *cronReplica {
 	cmd.Env = append(os.Environ(), c.pod.Containers[0].Env[0].Name+"="+cronPassword)
 	r.child = startChild(c.t, "a replica", cmd)
 	c.replicas = append(c.replicas, r)
-	eventually(c.t, "a replica is alive, and reconciles", func() bool {
+	wait.For(c.t, "a replica is alive, and reconciles", func() bool {
 		if r.HasExited() {
 			c.t.Fatalf("replica %d has ended: %v", r.Pid(), r.Err())
 		}
 		isAlive := fetch(probes, c.pod.Containers[0].LivenessProbe.HTTPGet.Path) != "" && fetch(probes, "/healthz/jobs") != ""
 		return isAlive && strings.Contains(r.Log(), "Starting workers")
 	})
+
 	return r
 }
 
 // awaitJob waits until the replica's Scheduler has a job, which its metrics tell without Redis.
 func (r *cronReplica) awaitJob(job string) {
 	r.c.t.Helper()
-	eventually(r.c.t, "a replica has the job "+job, func() bool { return strings.Contains(fetch(r.metrics, "/metrics"), job) })
+	wait.For(r.c.t, "a replica has the job "+job, func() bool { return strings.Contains(fetch(r.metrics, "/metrics"), job) })
 }
 
 func (r *cronReplica) kill() {
@@ -139,9 +136,9 @@ func (r *cronReplica) kill() {
 // terminate sends SIGTERM, and waits for a clean exit.
 func (r *cronReplica) terminate() {
 	r.c.t.Helper()
-	r.c.must(r.Signal(syscall.SIGTERM))
-	eventually(r.c.t, "a replica exits", r.HasExited)
-	r.c.must(r.Err())
+	must.Succeed(r.c.t, r.Signal(syscall.SIGTERM))
+	wait.For(r.c.t, "a replica exits", r.HasExited)
+	must.Succeed(r.c.t, r.Err())
 }
 
 func (c *cronCluster) alive() []*cronReplica {

@@ -13,6 +13,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ndyakov/go-redlock/cronjob"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 const (
@@ -62,7 +64,7 @@ func (c *cronCluster) create(name string, interval time.Duration, spec taskSpec)
 	k.object.SetName(name)
 	k.object.Object["spec"] = map[string]any(spec)
 	from := time.Now()
-	c.must(c.api.Create(c.t.Context(), k.object))
+	must.Succeed(c.t, c.api.Create(c.t.Context(), k.object))
 	k.noteChange(from, interval)
 	return k
 }
@@ -86,9 +88,9 @@ func (k *task) noteChange(from time.Time, interval time.Duration) {
 func (k *task) edit(interval time.Duration, spec taskSpec) {
 	k.c.t.Helper()
 	patch, err := json.Marshal(map[string]taskSpec{"spec": spec})
-	k.c.must(err)
+	must.Succeed(k.c.t, err)
 	k.change(interval, func() {
-		k.c.must(k.c.api.Patch(k.c.t.Context(), k.object, client.RawPatch(types.MergePatchType, patch)))
+		must.Succeed(k.c.t, k.c.api.Patch(k.c.t.Context(), k.object, client.RawPatch(types.MergePatchType, patch)))
 	})
 	_, k.changes[len(k.changes)-1].isNewOrigin = spec["schedule"]
 }
@@ -97,7 +99,7 @@ func (k *task) edit(interval time.Duration, spec taskSpec) {
 func (k *task) trigger() {
 	k.c.t.Helper()
 	from := time.Now().Truncate(time.Millisecond)
-	k.c.must(k.c.admin.Trigger(k.c.t.Context(), k.job))
+	must.Succeed(k.c.t, k.c.admin.Trigger(k.c.t.Context(), k.job))
 	to := time.Now()
 	run := k.awaitRun("is triggered", func(r cronRun) bool { return !r.tick.Before(from) && !r.tick.After(to) && !r.end.IsZero() })
 	k.triggers = append(k.triggers, run.tick)
@@ -106,16 +108,16 @@ func (k *task) trigger() {
 func (k *task) delete() {
 	k.c.t.Helper()
 	from := time.Now()
-	k.c.must(k.c.api.Delete(k.c.t.Context(), k.object))
+	must.Succeed(k.c.t, k.c.api.Delete(k.c.t.Context(), k.object))
 	k.noteChange(from, noTicks)
 }
 
 // awaitForgotten waits until Redis has only the keys that keep the job's fences growing, and its tombstone.
 func (k *task) awaitForgotten() {
 	k.c.t.Helper()
-	eventually(k.c.t, "the keys of "+k.job+" are gone", func() bool {
+	wait.For(k.c.t, "the keys of "+k.job+" are gone", func() bool {
 		keys, err := k.c.redis.Client().Keys(k.c.t.Context(), "{tasks/"+k.job+"}*").Result()
-		k.c.must(err)
+		must.Succeed(k.c.t, err)
 		slices.Sort(keys)
 		return slices.EqualFunc(keys, []string{":fence", ":last-run", ":term"}, strings.HasSuffix) && len(k.history()) == 0
 	})
@@ -126,10 +128,10 @@ func (k *task) since() time.Time { return k.object.GetCreationTimestamp().Add(99
 
 func (k *task) status() (s taskStatus) {
 	k.c.t.Helper()
-	k.c.must(k.c.api.Get(k.c.t.Context(), client.ObjectKeyFromObject(k.object), k.object))
+	must.Succeed(k.c.t, k.c.api.Get(k.c.t.Context(), client.ObjectKeyFromObject(k.object), k.object))
 	text, err := json.Marshal(k.object.Object["status"])
-	k.c.must(err)
-	k.c.must(json.Unmarshal(text, &s))
+	must.Succeed(k.c.t, err)
+	must.Succeed(k.c.t, json.Unmarshal(text, &s))
 	return s
 }
 
@@ -152,7 +154,7 @@ func (k *task) runs() []cronRun {
 
 func (k *task) awaitRun(what string, matches func(cronRun) bool) cronRun {
 	k.c.t.Helper()
-	eventually(k.c.t, "a run of "+k.job+" "+what, func() bool { return slices.ContainsFunc(k.runs(), matches) })
+	wait.For(k.c.t, "a run of "+k.job+" "+what, func() bool { return slices.ContainsFunc(k.runs(), matches) })
 	runs := k.runs()
 	return runs[slices.IndexFunc(runs, matches)]
 }
@@ -174,6 +176,6 @@ func (k *task) awaitDone(tick time.Time) cronRun {
 func (k *task) history() []cronjob.Run {
 	k.c.t.Helper()
 	status, err := k.c.admin.Status(k.c.t.Context(), k.job)
-	k.c.must(err)
+	must.Succeed(k.c.t, err)
 	return status.Runs
 }

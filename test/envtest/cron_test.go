@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/cronjob"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // shortLease lets a tick be taken over before the next one is due.
@@ -34,7 +36,7 @@ func TestCronControllerCompletesEachDueTickOnce(t *testing.T) {
 
 	editDuringARun(edited)
 	declared.edit(noTicks, taskSpec{"suspend": true})
-	ordered.change(noTicks, func() { c.must(c.admin.Suspend(t.Context(), ordered.job)) })
+	ordered.change(noTicks, func() { must.Succeed(c.t, c.admin.Suspend(t.Context(), ordered.job)) })
 	ordered.trigger()
 	breakSpec(broken)
 	triggerDuringARun(steady)
@@ -44,7 +46,7 @@ func TestCronControllerCompletesEachDueTickOnce(t *testing.T) {
 	rollOut(steady)
 
 	declared.edit(tickEvery, taskSpec{"suspend": false})
-	ordered.change(tickEvery, func() { c.must(c.admin.Resume(t.Context(), ordered.job)) })
+	ordered.change(tickEvery, func() { must.Succeed(c.t, c.admin.Resume(t.Context(), ordered.job)) })
 	broken.edit(tickEvery, taskSpec{"schedule": scheduleOf(tickEvery)})
 	resumed := time.Now()
 	all = []*task{steady, edited, deleted, replaced, declared, ordered, broken}
@@ -183,12 +185,12 @@ func replaceAtOnce(k *task) *task {
 	k.awaitDone(k.awaitBegin().tick)
 	k.checkTicks(k.runs())
 	for _, r := range k.c.alive() {
-		k.c.must(r.Stop())
+		must.Succeed(k.c.t, r.Stop())
 	}
 	k.delete()
 	next := k.createAgain()
 	for _, r := range k.c.alive() {
-		k.c.must(r.Continue())
+		must.Succeed(k.c.t, r.Continue())
 	}
 	return startWithoutAPast(next)
 }
@@ -203,7 +205,7 @@ func startWithoutAPast(k *task) *task {
 	if !s.LastScheduleTime.IsZero() || !s.LastSuccessfulTime.IsZero() {
 		c.t.Errorf("the new %s has the status %+v", k.job, s)
 	}
-	eventually(c.t, "Redis shows no runs of the former "+k.job, func() bool { return len(k.history()) == 0 })
+	wait.For(c.t, "Redis shows no runs of the former "+k.job, func() bool { return len(k.history()) == 0 })
 	k.edit(tickEvery, taskSpec{"suspend": false})
 	return k
 }

@@ -24,6 +24,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // reconciliations are the ConfigMaps that were reconciled, by replica and epoch.
@@ -101,7 +102,7 @@ func startElected(t *testing.T, redisAddr, namespace, id string, warmup bool, do
 			t.Errorf("the manager of %s ended with %v", id, err)
 		}
 	})
-	eventually(t, id+" has observed a leader", func() bool { leader, _ := elected.Leader(); return leader != "" })
+	wait.For(t, id+" has observed a leader", func() bool { leader, _ := elected.Leader(); return leader != "" })
 	return mgr.GetCache()
 }
 
@@ -121,7 +122,7 @@ func TestElectedControllerIsWarmBeforeItLeads(t *testing.T) {
 			}
 			done := &reconciliations{names: make(map[string]map[string]bool)}
 			startElected(t, addr, namespace, "a", warmup, done)
-			eventually(t, "a reconciles all", func() bool { return done.count("a under 1") == objects })
+			wait.For(t, "a reconciles all", func() bool { return done.count("a under 1") == objects })
 			follower := startElected(t, addr, namespace, "b", warmup, done)
 
 			cached := func() (n int, err error) {
@@ -130,7 +131,7 @@ func TestElectedControllerIsWarmBeforeItLeads(t *testing.T) {
 				return len(list.Items), err
 			}
 			if warmup {
-				eventually(t, "the follower has all objects in its cache", func() bool { n, _ := cached(); return n == objects })
+				wait.For(t, "the follower has all objects in its cache", func() bool { n, _ := cached(); return n == objects })
 			} else {
 				var notCached *cache.ErrResourceNotCached
 				if n, err := cached(); !errors.As(err, &notCached) {
@@ -140,7 +141,7 @@ func TestElectedControllerIsWarmBeforeItLeads(t *testing.T) {
 			if err := election.RequestStepDown(t.Context(), (&world{t: t}).managerOf([]string{addr}), namespace, electionName); err != nil {
 				t.Fatal(err)
 			}
-			eventually(t, "b reconciles all", func() bool { return done.count("b under 2") == objects })
+			wait.For(t, "b reconciles all", func() bool { return done.count("b under 2") == objects })
 			if got := done.keys(); !slices.Equal(got, []string{"a under 1", "b under 2"}) {
 				t.Errorf("there were reconciliations by %q", got)
 			}

@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ndyakov/go-redlock/fenced"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 // during returns a client for the term with this epoch, 0 for no term.
@@ -54,29 +55,23 @@ func TestFencedClient(t *testing.T) {
 	applied := func() *corev1apply.ConfigMapApplyConfiguration {
 		return corev1apply.ConfigMap(cm.Name, cm.Namespace).WithData(map[string]string{"applied": "yes"})
 	}
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	must(during(t, api, 1).Create(ctx, cm))
+	must.Succeed(t, during(t, api, 1).Create(ctx, cm))
 	checkEpoch(t, api, cm, "1")
-	must(during(t, api, 2).Update(ctx, cm))
+	must.Succeed(t, during(t, api, 2).Update(ctx, cm))
 	checkEpoch(t, api, cm, "2")
 	before := cm.DeepCopy()
 	cm.Data = map[string]string{"patched": "yes"}
-	must(during(t, api, 3).Patch(ctx, cm, client.MergeFrom(before)))
+	must.Succeed(t, during(t, api, 3).Patch(ctx, cm, client.MergeFrom(before)))
 	checkEpoch(t, api, cm, "3")
 	before = cm.DeepCopy()
 	cm.Data["patched"] = "again"
-	must(during(t, api, 4).Patch(ctx, cm, client.StrategicMergeFrom(before)))
+	must.Succeed(t, during(t, api, 4).Patch(ctx, cm, client.StrategicMergeFrom(before)))
 	checkEpoch(t, api, cm, "4")
 	a := applied()
-	must(during(t, api, 5).Apply(ctx, a, client.FieldOwner("test"), client.ForceOwnership))
+	must.Succeed(t, during(t, api, 5).Apply(ctx, a, client.FieldOwner("test"), client.ForceOwnership))
 	checkEpoch(t, api, cm, "5")
 	plain := applied() // controller-runtime v0.23.0 itself leaves no answer in it
-	must(api.Apply(ctx, plain, client.FieldOwner("plain"), client.DryRunAll))
+	must.Succeed(t, api.Apply(ctx, plain, client.FieldOwner("plain"), client.DryRunAll))
 	if (a.ResourceVersion == nil) != (plain.ResourceVersion == nil) || !maps.Equal(a.Data, plain.Data) {
 		t.Errorf("Apply left no answer of the server's in what was applied: %v", a)
 	}
@@ -110,7 +105,7 @@ func TestFencedClient(t *testing.T) {
 		}
 	}
 	checkEpoch(t, api, cm, "5")
-	must(leader.Delete(ctx, cm))
+	must.Succeed(t, leader.Delete(ctx, cm))
 	if err := api.Get(ctx, client.ObjectKeyFromObject(cm), cm); !apierrors.IsNotFound(err) {
 		t.Errorf("after Delete: %v", err)
 	}

@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ndyakov/go-redlock/fenced"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 const widgets = `
@@ -57,7 +58,7 @@ func newWidget(t *testing.T, api client.Client, namespace string) client.Object 
 	w := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "redlock.example/v1", "kind": "Widget"}}
 	w.SetNamespace(namespace)
 	w.SetName("w")
-	eventually(t, "a Widget is made", func() bool { return api.Create(t.Context(), w) == nil })
+	wait.For(t, "a Widget is made", func() bool { return api.Create(t.Context(), w) == nil })
 	return w
 }
 

@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ndyakov/go-redlock/fenced"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 const (
@@ -37,7 +38,7 @@ func install(t *testing.T, api client.Client, fence fenced.Fence, bad client.Obj
 	if err := fence.Install(t.Context(), api); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the policy is in force", func() bool {
+	wait.For(t, "the policy is in force", func() bool {
 		return apierrors.IsForbidden(api.Create(t.Context(), bad.DeepCopyObject().(client.Object), client.DryRunAll))
 	})
 }

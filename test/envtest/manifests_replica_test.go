@@ -202,7 +202,7 @@ func (r *replica) signal(sig syscall.Signal) {
 // exit waits for the end, and returns nil if the exit code is 0.
 func (r *replica) exit(within time.Duration) error {
 	r.d.t.Helper()
-	wait.For(r.d.t, within, r.name+" exits", r.HasExited)
+	wait.Within(r.d.t, within, r.name+" exits", r.HasExited)
 	return r.Err()
 }
 
@@ -227,7 +227,7 @@ func (r *replica) ready(path string) bool {
 // term waits for the nth term.
 func (d *deployment) term(n int) (e replicaEvent) {
 	d.t.Helper()
-	eventually(d.t, "term "+strconv.Itoa(n)+" begins", func() bool {
+	wait.For(d.t, "term "+strconv.Itoa(n)+" begins", func() bool {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		if len(d.terms) < n {
@@ -236,13 +236,14 @@ func (d *deployment) term(n int) (e replicaEvent) {
 		e = d.terms[n-1]
 		return true
 	})
+
 	return e
 }
 
 // awaitStamp waits until cm has the epoch.
 func (d *deployment) awaitStamp(cm *corev1.ConfigMap, epoch uint64) {
 	d.t.Helper()
-	eventually(d.t, "the object has epoch "+strconv.FormatUint(epoch, 10), func() bool {
+	wait.For(d.t, "the object has epoch "+strconv.FormatUint(epoch, 10), func() bool {
 		if err := d.api.Get(d.t.Context(), client.ObjectKeyFromObject(cm), cm); err != nil {
 			d.t.Fatal(err)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/command"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // A deployment works with the permissions of the manifests: it elects a leader, reconciles, and hands over after SIGTERM, and
@@ -34,7 +35,7 @@ func TestManifestsRun(t *testing.T) {
 		}
 		d.awaitStamp(cm, first.Epoch)
 		for _, path := range []string{"/healthz", "/readyz"} {
-			eventually(t, path+" is fine", func() bool { return first.by.ready(path) })
+			wait.For(t, path+" is fine", func() bool { return first.by.ready(path) })
 		}
 
 		first.by.signal(syscall.SIGTERM)

@@ -14,6 +14,7 @@ import (
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
@@ -94,7 +95,7 @@ func (w *world) crashLeader(replicas []*process, by lockKind) []*process {
 // awaitLeader waits until one of the replicas leads.
 func (w *world) awaitLeader(replicas []*process) (leader *process) {
 	w.t.Helper()
-	eventually(w.t, "one of the replicas leads", func() bool {
+	wait.For(w.t, "one of the replicas leads", func() bool {
 		id := w.witness.Client().Get(context.Background(), witnessLeader).Val()
 		for _, p := range replicas {
 			if p.id == id {
@@ -103,6 +104,7 @@ func (w *world) awaitLeader(replicas []*process) (leader *process) {
 		}
 		return leader != nil
 	})
+
 	return leader
 }
 
@@ -153,12 +155,13 @@ func (w *world) checkAllReconciled() {
 	by := make(map[lockKind]int)
 	for i := range w.objects {
 		cm := w.object(i + 1)
-		eventually(w.t, cm.Name+" is reconciled", func() bool {
+		wait.For(w.t, cm.Name+" is reconciled", func() bool {
 			if err := w.api.Get(w.t.Context(), client.ObjectKeyFromObject(cm), cm); err != nil {
 				w.t.Fatal(err)
 			}
 			return cm.Data[signature] != ""
 		})
+
 		kind := cm.Data[signature]
 		by[lockKind(kind[:strings.LastIndex(kind, " ")])]++
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlockctrl"
 )
 
@@ -50,10 +51,11 @@ func TestOperatorRunsJobsWithItsMetricsAndLivenessProbe(t *testing.T) {
 	})
 	t.Cleanup(running.Wait)
 
-	eventually(t, "the jobs have created objects", func() bool {
+	wait.For(t, "the jobs have created objects", func() bool {
 		var created corev1.ConfigMapList
 		return api.List(t.Context(), &created, client.InNamespace(namespace)) == nil && len(created.Items) >= 4
 	})
+
 	families, err := metrics.Registry.Gather()
 	series := make(map[string]int)
 	for _, f := range families {

@@ -23,6 +23,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlockctrl"
 )
 
@@ -34,7 +35,7 @@ func TestOperatorLabelsOnlyTheLeadersPod(t *testing.T) {
 			p.create("killed", "first", "second")
 
 			first := p.start("first")
-			eventually(t, "it leads without rights on pods", first.isElected)
+			wait.For(t, "it leads without rights on pods", first.isElected)
 			time.Sleep(time.Second) // for some retries
 			p.allow(rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"pods"}, Verbs: []string{"list", "patch"}})
 			p.awaitLabelled("first")
@@ -129,7 +130,7 @@ func (p *labelledPods) labelled() (names []string) {
 
 func (p *labelledPods) awaitLabelled(name string) {
 	p.t.Helper()
-	eventually(p.t, "only "+name+" has the label", func() bool { return slices.Equal(p.labelled(), []string{name}) })
+	wait.For(p.t, "only "+name+" has the label", func() bool { return slices.Equal(p.labelled(), []string{name}) })
 }
 
 // checkLeaseDuration checks that the variable reaches a plain Lease.

@@ -13,12 +13,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // awaitEvent waits until kubectl get events shows that a candidate has done what.
 func (w *world) awaitEvent(what string) {
 	w.t.Helper()
-	eventually(w.t, "an event says "+what, func() bool {
+	wait.For(w.t, "an event says "+what, func() bool {
 		var events corev1.EventList
 		checkRefused(w.t, w.api.List(w.t.Context(), &events, client.InNamespace(w.namespace)), "")
 		return slices.ContainsFunc(events.Items, func(e corev1.Event) bool {
@@ -83,7 +85,7 @@ func TestOperatorWithoutRightsCanWorkAndSaysOnceThatItRecordsNoEvents(t *testing
 	p := w.startPod(byRedis, through(kubeconfigAs(t, withoutRights)))
 	p.await("leading")
 	time.Sleep(4 * short.Retry) // for the event, and for more checks than may fail
-	eventually(t, "the leader can work", func() bool { return !w.holder().Unable })
+	wait.For(t, "the leader can work", func() bool { return !w.holder().Unable })
 	if n := p.stopAndCount("events is forbidden"); n != 1 {
 		t.Errorf("%d lines are about the missing right", n)
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/fenced"
 	"github.com/ndyakov/go-redlock/internal/testkit/port"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlockctrl"
 )
 
@@ -174,13 +175,13 @@ func (p pod) isReady() bool { return fetch(p.probes, "/readyz") != "" }
 func (p pod) awaitReady() pod {
 	p.t.Helper()
 	p.await("warm")
-	eventually(p.t, p.id+" is ready", p.isReady)
+	wait.For(p.t, p.id+" is ready", p.isReady)
 	return p
 }
 
 func (p pod) awaitMetric(line string) {
 	p.t.Helper()
-	eventually(p.t, p.id+" serves "+line, func() bool { return strings.Contains(fetch(p.metrics, "/metrics"), "\n"+line+"\n") })
+	wait.For(p.t, p.id+" serves "+line, func() bool { return strings.Contains(fetch(p.metrics, "/metrics"), "\n"+line+"\n") })
 }
 
 func (p pod) has(what string) bool {

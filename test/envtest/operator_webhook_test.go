@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // conversionPlan makes an operator convert the widgets of Group, and index their version v2. nil is an operator without webhooks.
@@ -107,7 +108,7 @@ func (w *world) installWidgets() (*conversionPlan, *redistest.Proxy) {
 	checkRefused(w.t, yaml.Unmarshal(fmt.Appendf(nil, convertedWidgets, c.Group, service.Addr(), authority), crd), "")
 	checkRefused(w.t, w.api.Create(w.t.Context(), crd), "")
 	w.t.Cleanup(func() { _ = w.api.Delete(context.Background(), crd) })
-	eventually(w.t, "a widget is stored", func() bool { return w.api.Create(w.t.Context(), widget(c.Group+"/v1")) == nil })
+	wait.For(w.t, "a widget is stored", func() bool { return w.api.Create(w.t.Context(), widget(c.Group+"/v1")) == nil })
 	return c, service
 }
 
@@ -116,7 +117,7 @@ func TestOperatorWhoseCacheNeedsItsConversionWebhookGetsReady(t *testing.T) {
 	besideLease(t, full, func(t *testing.T, w *world, by lockKind) {
 		conversion, service := w.installWidgets()
 		p := w.startPod(by, func(p *plan) { p.Operator.Conversion = conversion })
-		eventually(t, "the Pod is ready", p.isReady)
+		wait.For(t, "the Pod is ready", p.isReady)
 		if p.has("warm") {
 			t.Fatal("the cache has not waited for the webhook: this test shows nothing")
 		}

@@ -13,6 +13,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
@@ -56,7 +57,7 @@ func (w *world) startPlain(id string, fastHandover bool) plainElector {
 // term waits for the term of e, and returns its context and epoch.
 func (e plainElector) term(t *testing.T) (context.Context, uint64) {
 	t.Helper()
-	eventually(t, e.lock.Identity()+" leads", func() bool { return len(e.began) > 0 })
+	wait.For(t, e.lock.Identity()+" leads", func() bool { return len(e.began) > 0 })
 	ctx := <-e.began
 	epoch, _ := election.EpochFrom(ctx)
 	return ctx, epoch
@@ -75,10 +76,11 @@ func TestOrLeaseWorksWithPlainClientGo(t *testing.T) {
 		for _, s := range w.quorum() {
 			s.RestartEmpty()
 		}
-		eventually(t, "the lease is back in Redis", func() bool {
+		wait.For(t, "the lease is back in Redis", func() bool {
 			h, held, _ := w.leases.Holder(t.Context(), w.leaseKey())
 			return held && h.FencingToken == first
 		})
+
 		if work.Err() != nil || a.lock.Epoch() != first || len(b.began) > 0 {
 			t.Fatalf("the term has ended (%v), or another has begun", context.Cause(work))
 		}
@@ -95,12 +97,13 @@ func TestOrLeaseStopsWhenTheLeaseNamesAnotherHolder(t *testing.T) {
 	w := newWorld(t, 1, brisk)
 	work, _ := w.startPlain("a", true).term(t)
 	other := "another"
-	eventually(t, "the Lease is overwritten", func() bool {
+	wait.For(t, "the Lease is overwritten", func() bool {
 		lease := w.lease()
 		lease.Spec.HolderIdentity = &other
 		return w.api.Update(t.Context(), lease) == nil
 	})
-	eventually(t, "the work ends", func() bool { return work.Err() != nil })
+
+	wait.For(t, "the work ends", func() bool { return work.Err() != nil })
 	if cause := context.Cause(work); !errors.Is(cause, election.ErrLost) || w.leaseHolder() != other {
 		t.Errorf("the work ends with %v, and the Lease names %q", cause, w.leaseHolder())
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/kubelease"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // These are the ways in which a term with OrLease begins and ends.
@@ -123,7 +124,7 @@ func TestOrLeaseEpochsGrowWhenRedisForgetsAndTheLeaderDies(t *testing.T) {
 	leader := w.startLinked()
 	w.awaitBothStores(leader.pod)
 	w.redis[0].Kill()
-	eventually(t, "the mark is removed", func() bool { return w.statedDuration() == brisk.Lease })
+	wait.For(t, "the mark is removed", func() bool { return w.statedDuration() == brisk.Lease })
 	leader.crash()
 	w.redis[0].RestartEmpty()
 	next := w.startLinked()

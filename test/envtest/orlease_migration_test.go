@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // Each step is a rolling update of two replicas, so each kind follows a leader of the kind before it.
@@ -69,6 +71,6 @@ func (w *world) rollPods(old []pod, to lockKind) (replicas []pod) {
 func (w *world) awaitLeadingPod(replicas []pod) pod {
 	w.t.Helper()
 	leads := func(p pod) bool { return p.has("leading") }
-	eventually(w.t, "one of the replicas leads", func() bool { return slices.ContainsFunc(replicas, leads) })
+	wait.For(w.t, "one of the replicas leads", func() bool { return slices.ContainsFunc(replicas, leads) })
 	return replicas[slices.IndexFunc(replicas, leads)]
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // These are the outages that a leader with OrLease lives through.
@@ -140,7 +141,7 @@ func TestOrLeaseRenewsOneStoreOnTimeWhileTheOtherHangs(t *testing.T) {
 		at := now()
 		for range 4 {
 			last := lastRenewal()
-			eventually(t, "the other store is renewed", func() bool { return lastRenewal() != last })
+			wait.For(t, "the other store is renewed", func() bool { return lastRenewal() != last })
 		}
 		checkWithin(t, "renewed four times", at, now(), d.Lease/4)
 	}
@@ -173,7 +174,7 @@ func TestOrLeaseKeepsItsTermWhenTheLeaseIsDeleted(t *testing.T) {
 	time.Sleep(longOutage)
 
 	checkRefused(t, w.api.Delete(t.Context(), w.lease()), "")
-	eventually(t, "the Lease is back", func() bool { return w.leaseHolder() != "" })
+	wait.For(t, "the Lease is back", func() bool { return w.leaseHolder() != "" })
 	leader.toRedis.Accept()
 	w.checkSameTerm(leader, follower)
 	w.checkLeaseShows(leader.pod)

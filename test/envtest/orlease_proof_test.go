@@ -15,6 +15,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // A proof counts only where the copy really was, and a leader keeps its mark only while a follower could get that proof.
@@ -26,7 +27,7 @@ func replicate(t *testing.T, from, to *redistest.Server) {
 	host, port, _ := net.SplitHostPort(from.Addr())
 	checkRefused(t, from.Client().ConfigSet(ctx, "repl-diskless-sync-delay", "0").Err(), "")
 	checkRefused(t, to.Client().Do(ctx, "REPLICAOF", host, port).Err(), "")
-	eventually(t, "the replica has the data", func() bool {
+	wait.For(t, "the replica has the data", func() bool {
 		return strings.Contains(to.Client().Info(ctx, "replication").Val(), "master_link_status:up")
 	})
 }
@@ -34,7 +35,7 @@ func replicate(t *testing.T, from, to *redistest.Server) {
 // awaitWarning waits until a follower has explained its wait in an event, which it does when a proof is overdue.
 func (w *world) awaitWarning(reason string) {
 	w.t.Helper()
-	eventually(w.t, "an event says "+reason, func() bool {
+	wait.For(w.t, "an event says "+reason, func() bool {
 		var events corev1.EventList
 		about := client.MatchingFields{"reason": "WaitingForLeader", "involvedObject.name": electionName}
 		err := w.api.List(w.t.Context(), &events, client.InNamespace(w.namespace), about)
@@ -118,7 +119,7 @@ func TestOrLeaseRemovesItsMarkWhenRedisIsFull(t *testing.T) {
 	leader, follower := w.startTwo()
 	w.awaitBothStores(leader.pod)
 	checkRefused(t, w.redis[0].Client().ConfigSet(t.Context(), "maxmemory", "1").Err(), "")
-	eventually(t, "the mark is removed", func() bool { return w.statedDuration() == brisk.Lease })
+	wait.For(t, "the mark is removed", func() bool { return w.statedDuration() == brisk.Lease })
 	checkWithin(t, "replaced", leader.crash(), follower.await("leading").At, 3*brisk.Lease)
 	if !hasLine(leader.Log(), "Lost one store", "OOM") {
 		t.Error("the log does not say that Redis is full")
@@ -131,7 +132,7 @@ func TestOrLeaseRestoresAnEvictedCounterForTheNextProof(t *testing.T) {
 	leader, counter := w.startLinked(volatile), candidate.KeysOf(w.namespace, electionName).Epoch
 	w.awaitBothStores(leader.pod)
 	w.redis[0].Client().Del(t.Context(), counter, strings.TrimSuffix(counter, "epoch")+"term")
-	eventually(t, "the counter is back", func() bool { return w.redis[0].Client().Exists(t.Context(), counter).Val() == 1 })
+	wait.For(t, "the counter is back", func() bool { return w.redis[0].Client().Exists(t.Context(), counter).Val() == 1 })
 	leader.crash()
 	next := w.startLinked(volatile)
 	w.checkReplaced(next, next.await("warm").At, 3*brisk.Lease)
@@ -155,7 +156,7 @@ func TestOrLeaseNamesMaxAPIOutageAtItsStartAndItsExit(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 1, brisk)
 	leader := w.startLinked(func(p *plan) { p.Operator.MaxAPIOutage = 12 * time.Second })
-	eventually(t, "the Lease is marked", func() bool { return w.statedDuration() == 12*time.Second })
+	wait.For(t, "the Lease is marked", func() bool { return w.statedDuration() == 12*time.Second })
 	time.Sleep(brisk.Retry) // The leader gets the answer to that write.
 	leader.toAPI.Refuse()
 	if exit := leader.awaitExit().Error; !hasLine(exit, "the API server has confirmed no write", "MaxAPIOutage, 12s") {

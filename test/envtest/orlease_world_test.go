@@ -18,6 +18,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/terms"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // brisk durations are two fifths of the defaults. They leave a busy machine more room than short ones.
@@ -100,16 +101,17 @@ func (w *world) awaitMissing(p pod, store string, value int) {
 // awaitBothStores waits until both stores name the leader under the epoch with which it began, and it knows that.
 func (w *world) awaitBothStores(leader pod) {
 	w.t.Helper()
-	eventually(w.t, "both stores name "+leader.id, func() bool {
+	wait.For(w.t, "both stores name "+leader.id, func() bool {
 		h, _ := candidate.Read(w.t.Context(), w.leases, candidate.KeysOf(w.namespace, electionName))
 		return leader.has("cancelled") || h.HolderIdentity == leader.id && h.Epoch == leader.epoch() && w.leaseHolder() == leader.id
 	})
+
 	if leader.has("cancelled") {
 		w.t.Fatalf("the term of %s has ended", leader.id)
 	}
 	w.awaitMissing(leader, "lease", 0)
 	w.awaitMissing(leader, "redis", 0)
-	eventually(w.t, "the Lease is marked", func() bool { return w.statedDuration() == 8*w.durations.Lease })
+	wait.For(w.t, "the Lease is marked", func() bool { return w.statedDuration() == 8*w.durations.Lease })
 }
 
 // checkSameTerm checks that the first term has never paused, that no process has exited, and that the leader has both stores again.

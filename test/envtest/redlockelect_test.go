@@ -97,7 +97,7 @@ func TestClientGoProgramRollsForwardAndBackWithOneLeader(t *testing.T) {
 		stop := p.start(t, fmt.Sprint("pod-", i), address)
 		time.Sleep(3 * time.Second) // The old replica and the new one run side by side.
 		stopOld()
-		wait.For(t, time.Minute, "the new replica leads", func() bool { return int(p.terms.Load()) == i+1 })
+		wait.For(t, "the new replica leads", func() bool { return int(p.terms.Load()) == i+1 })
 		stopOld = stop
 	}
 }
@@ -111,12 +111,13 @@ func TestInformerOfAClientGoProgramOutlivesARestartOfTheAPIServer(t *testing.T) 
 	clientset := kubernetes.NewForConfigOrDie(server.Config)
 	timesUntilSeen := func(name string) map[*clientGoProgram]time.Duration {
 		object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name}}
-		wait.ForSuccess(t, time.Minute, "an object is created", func() error {
+		wait.ForSuccess(t, "an object is created", func() error {
 			_, err := clientset.CoreV1().ConfigMaps("default").Create(t.Context(), object, metav1.CreateOptions{})
 			return err
 		})
+
 		begin, took := time.Now(), make(map[*clientGoProgram]time.Duration)
-		wait.For(t, 2*time.Minute, "both programs see the object", func() bool {
+		wait.Within(t, 2*time.Minute, "both programs see the object", func() bool {
 			for _, p := range []*clientGoProgram{ours, stock} {
 				if took[p] == 0 && p.hasSeen(name) {
 					took[p] = time.Since(begin)
@@ -124,13 +125,15 @@ func TestInformerOfAClientGoProgramOutlivesARestartOfTheAPIServer(t *testing.T) 
 			}
 			return len(took) == 2
 		})
+
 		return took
 	}
 	timesUntilSeen("before")
-	wait.For(t, time.Minute, "the Lease is marked", func() bool {
+	wait.For(t, "the Lease is marked", func() bool {
 		lease, err := clientset.CoordinationV1().Leases("default").Get(t.Context(), ours.lease, metav1.GetOptions{})
 		return err == nil && *lease.Spec.LeaseDurationSeconds == 120
 	})
+
 	time.Sleep(2 * time.Second) // An informer backs off after a watch of less than a second.
 
 	checkRefused(t, server.Kill(), "")

@@ -30,6 +30,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/shards"
 	"github.com/ndyakov/go-redlock/shards/shardctrl"
 )
@@ -150,7 +151,7 @@ func TestEachReplicaReconcilesTheObjectsOfItsShards(t *testing.T) {
 		}
 		wantAll := func(what string, by ...string) {
 			t.Helper()
-			eventually(t, what, func() bool {
+			wait.For(t, what, func() bool {
 				total, replicas := l.reconciled()
 				return total == shardedObjects && slices.Equal(slices.Sorted(maps.Keys(replicas)), by)
 			})
@@ -163,9 +164,10 @@ func TestEachReplicaReconcilesTheObjectsOfItsShards(t *testing.T) {
 		wantAll("a, b and c reconcile all objects", "a", "b", "c")
 
 		// Events reach the replica that leads the object's shard.
-		eventually(t, "the shards are spread evenly", func() bool {
+		wait.For(t, "the shards are spread evenly", func() bool {
 			return !slices.ContainsFunc(l.replicas, func(r *shardctrl.Sharding) bool { return len(r.Assignment().Owned) != 12/3 })
 		})
+
 		want := make(map[string]int)
 		for i := range shardedObjects {
 			shard := shards.For(client.ObjectKeyFromObject(w.object(i)).String(), 12)
@@ -211,7 +213,7 @@ func TestNewReplicaLeadsNoShardBeforeItsCacheIsFilled(t *testing.T) {
 		owned := func(i, n int) func() bool {
 			return func() bool { return len(l.replicas[i].Assignment().Owned) == n }
 		}
-		eventually(t, "a leads all shards", owned(0, 12))
+		wait.For(t, "a leads all shards", owned(0, 12))
 
 		asked, answer := make(chan struct{}), make(chan struct{})
 		ask := sync.OnceFunc(func() { close(asked) })
@@ -233,7 +235,7 @@ func TestNewReplicaLeadsNoShardBeforeItsCacheIsFilled(t *testing.T) {
 			t.Errorf("a leads %v, and b, which cannot read its objects, leads %v", l.replicas[0].Assignment().Owned, l.replicas[1].Assignment().Owned)
 		}
 		close(answer)
-		eventually(t, "b leads half of the shards", owned(1, 6))
+		wait.For(t, "b leads half of the shards", owned(1, 6))
 	})
 }
 

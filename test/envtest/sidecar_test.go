@@ -25,6 +25,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/command"
 	testprocess "github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 const sidecarDir = "../../examples/sidecar"
@@ -68,7 +69,7 @@ func TestServiceSelectsOnlyTheLeader(t *testing.T) {
 
 	pod, before := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: s.namespace, Name: "reports-2"}}, time.Now()
 	checkRefused(t, s.api.Patch(t.Context(), pod, client.RawPatch("application/merge-patch+json", []byte(`{"metadata":{"labels":{"leader-of":null}}}`))), "")
-	eventually(t, "somebody has removed the label", func() bool { return s.removedFrom("reports-2").After(before) })
+	wait.For(t, "somebody has removed the label", func() bool { return s.removedFrom("reports-2").After(before) })
 	s.awaitSelected("reports-2")
 }
 
@@ -159,7 +160,7 @@ func (s *sidecars) note(pod string, selected bool) {
 
 func (s *sidecars) awaitSelected(pods ...string) {
 	s.t.Helper()
-	eventually(s.t, fmt.Sprintf("the Service selects %q", pods), func() bool {
+	wait.For(s.t, fmt.Sprintf("the Service selects %q", pods), func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return slices.Equal(s.now, pods)

@@ -154,12 +154,13 @@ func (w *world) work(n int, leader *process) {
 		if err := w.api.Create(w.t.Context(), cm); err != nil {
 			w.t.Fatal(err)
 		}
-		eventually(w.t, cm.Name+" is reconciled", func() bool {
+		wait.For(w.t, cm.Name+" is reconciled", func() bool {
 			if err := w.api.Get(w.t.Context(), client.ObjectKeyFromObject(cm), cm); err != nil {
 				w.t.Fatal(err)
 			}
 			return cm.Data[signature] != ""
 		})
+
 		if got := cm.Data[signature]; got != leader.id {
 			w.t.Fatalf("%s was reconciled by %q, while %q leads", cm.Name, got, leader.id)
 		}
@@ -224,19 +225,14 @@ func (w *world) awaitListeners(n int64) {
 	w.t.Helper()
 	for _, s := range w.redis {
 		seen := 0
-		eventually(w.t, fmt.Sprintf("%d followers listen", n), func() bool {
+		wait.For(w.t, fmt.Sprintf("%d followers listen", n), func() bool {
 			got, err := s.Client().PubSubNumSub(w.t.Context(), w.channel()).Result()
 			if seen++; err != nil || got[w.channel()] < n {
 				seen = 0
 			}
-			return seen > 10 // times wait.Interval
+			return seen > 10
 		})
 	}
-}
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	wait.For(t, patience, what, holds)
 }
 
 // holder returns the holder of the lease in Redis.

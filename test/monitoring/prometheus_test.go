@@ -16,7 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // server is a Prometheus.
@@ -34,13 +36,13 @@ func startPrometheus(t *testing.T, w *world) *server {
 	t.Helper()
 	dir := t.TempDir()
 	rules, err := filepath.Abs(rulesFile)
-	must(t, err)
+	must.Succeed(t, err)
 	var targets []string
 	for _, i := range w.instances {
 		targets = append(targets, fmt.Sprintf("%q", strings.TrimPrefix(i.scraped.URL, "http://")))
 	}
 	config := filepath.Join(dir, "prometheus.yaml")
-	must(t, os.WriteFile(config, fmt.Appendf(nil, `
+	must.Succeed(t, os.WriteFile(config, fmt.Appendf(nil, `
 global: {scrape_interval: 200ms, evaluation_interval: 200ms}
 rule_files: [%q]
 scrape_configs:
@@ -49,13 +51,13 @@ scrape_configs:
 `, rules, strings.Join(targets, ", ")), 0o600))
 
 	log, err := os.Create(filepath.Join(dir, "log"))
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = log.Close() })
 	cmd := exec.Command(tool(t, "prometheus"), "--config.file="+config, "--storage.tsdb.path="+filepath.Join(dir, "data"),
 		"--web.listen-address=127.0.0.1:0")
 	cmd.Stdout, cmd.Stderr = log, log
 	p, err := process.Start(cmd)
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() {
 		p.Kill()
 		if t.Failed() {
@@ -63,13 +65,14 @@ scrape_configs:
 		}
 	})
 	var listening [][]byte
-	eventually(t, "Prometheus listens", func() bool {
+	wait.For(t, "Prometheus listens", func() bool {
 		listening = listensAt.FindSubmatch(read(t, log.Name()))
 		return listening != nil
 	})
+
 	s := &server{url: "http://" + string(listening[1]), client: &http.Client{Timeout: 10 * time.Second}}
 	t.Cleanup(s.client.CloseIdleConnections)
-	eventually(t, "Prometheus is ready", func() bool {
+	wait.For(t, "Prometheus is ready", func() bool {
 		response, err := s.client.Get(s.url + "/-/ready")
 		if err != nil {
 			return false
@@ -77,6 +80,7 @@ scrape_configs:
 		_ = response.Body.Close()
 		return response.StatusCode == http.StatusOK
 	})
+
 	return s
 }
 
@@ -84,15 +88,15 @@ scrape_configs:
 func (s *server) get(t *testing.T, path string, data any) {
 	t.Helper()
 	response, err := s.client.Get(s.url + path)
-	must(t, err)
+	must.Succeed(t, err)
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
-	must(t, err)
+	must.Succeed(t, err)
 	answer := struct {
 		Status, Error string
 		Data          any
 	}{Data: data}
-	must(t, json.Unmarshal(body, &answer))
+	must.Succeed(t, json.Unmarshal(body, &answer))
 	if answer.Status != "success" {
 		t.Fatalf("%s: %s", path, answer.Error)
 	}
@@ -121,9 +125,10 @@ func TestPrometheusSeesElectionsAndLeases(t *testing.T) {
 	w := newWorld(t)
 	w.metrics(t) // a first lease, so that what happens later is an increase
 	s := startPrometheus(t, w)
-	eventually(t, "everything was scraped", func() bool {
+	wait.For(t, "everything was scraped", func() bool {
 		return len(s.values(t, "redlock_lease_held")) > 0 && len(s.values(t, "redlock_leader_election_epoch > 0")) > 0
 	})
+
 	time.Sleep(500 * time.Millisecond)
 	w.happens(t)
 	time.Sleep(500 * time.Millisecond)
@@ -131,7 +136,7 @@ func TestPrometheusSeesElectionsAndLeases(t *testing.T) {
 	time.Sleep(time.Second)
 
 	for _, q := range readDashboard(t).queries() {
-		eventually(t, fmt.Sprintf("%q shows something: %s", q.panel, q.expr), func() bool { return len(s.values(t, q.expr)) > 0 })
+		wait.For(t, fmt.Sprintf("%q shows something: %s", q.panel, q.expr), func() bool { return len(s.values(t, q.expr)) > 0 })
 	}
 	for expr, want := range map[string]string{
 		`max by (name) (redlock_leader_election_transitions_total) > bool 1`: "map[name:monitoring/test] 1",
@@ -140,7 +145,7 @@ func TestPrometheusSeesElectionsAndLeases(t *testing.T) {
 		`sum(redlock_lease_renewals_missed_total{name="orders"}) > bool 0`:   "map[] 1",
 		`sum(redlock_lease_held{name="orders"})`:                             "map[] 2",
 	} {
-		eventually(t, fmt.Sprintf("%s is %q", expr, want), func() bool {
+		wait.For(t, fmt.Sprintf("%s is %q", expr, want), func() bool {
 			v := s.values(t, expr)
 			return len(v) == 1 && strings.HasSuffix(v[0], want)
 		})
@@ -152,7 +157,7 @@ func TestPrometheusSeesElectionsAndLeases(t *testing.T) {
 		}
 	}
 	firing := make(map[string]bool)
-	eventually(t, "the losses are reported", func() bool {
+	wait.For(t, "the losses are reported", func() bool {
 		s.get(t, "/api/v1/rules", &rules)
 		for _, g := range rules.Groups {
 			for _, r := range g.Rules {
@@ -164,6 +169,7 @@ func TestPrometheusSeesElectionsAndLeases(t *testing.T) {
 		}
 		return firing["LeadershipLost"] && firing["LeasesLost"]
 	})
+
 	for _, quiet := range []string{"NobodyLeads", "TwoLead", "LeaderOnOneStore", "LeaseEventsDropped"} {
 		if firing[quiet] {
 			t.Errorf("%s fires", quiet)

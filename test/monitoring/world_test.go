@@ -21,7 +21,9 @@ import (
 	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/leadermetrics"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/redlock/redlockprom"
 	"github.com/ndyakov/go-redlock/resourcelock"
@@ -50,7 +52,7 @@ func newWorld(t *testing.T) *world {
 	for range 2 {
 		w.instances = append(w.instances, newInstance(t, w.redis.Addr()))
 	}
-	eventually(t, "one leads", func() bool { return w.leader() != nil })
+	wait.For(t, "one leads", func() bool { return w.leader() != nil })
 	return w
 }
 
@@ -67,13 +69,13 @@ func newInstance(t *testing.T, addr string) *instance {
 	t.Cleanup(func() { _ = rdb.Close() })
 	manager := func(operationTimeout time.Duration) *redlock.Manager {
 		m, err := redlock.NewSingle(rdb, redlock.Config{Observer: leases, OperationTimeout: operationTimeout})
-		must(t, err)
-		t.Cleanup(func() { must(t, m.Close()) })
+		must.Succeed(t, err)
+		t.Cleanup(func() { must.Succeed(t, m.Close()) })
 		return m
 	}
 	i.manager, i.hasty = manager(5*time.Second), manager(100*time.Millisecond)
 	unobserved, err := redlock.NewSingle(rdb) // more series would not be scraped in time
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { _ = unobserved.Close() })
 	i.registry.MustRegister(storeMetrics(t, unobserved))
 	i.elector, err = election.New(election.Config{
@@ -84,7 +86,7 @@ func newInstance(t *testing.T, addr string) *instance {
 			OnStoppedLeading: func() {},
 		},
 	})
-	must(t, err)
+	must.Succeed(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -100,7 +102,7 @@ func newInstance(t *testing.T, addr string) *instance {
 	})
 	jobs, err := cronjob.New(cronjob.Config{Manager: unobserved, Registerer: i.registry},
 		cronjob.Job{Name: "job", Schedule: cronjob.Every(time.Second), Run: func(context.Context, time.Time, uint64) error { return nil }})
-	must(t, err)
+	must.Succeed(t, err)
 	running.Go(func() { _ = jobs.Run(ctx) })
 	t.Cleanup(running.Wait)
 	t.Cleanup(cancel)
@@ -115,7 +117,7 @@ func storeMetrics(t *testing.T, m *redlock.Manager) prometheus.Collector {
 	lock, err := resourcelock.New(resourcelock.Config{
 		Manager: m, Namespace: "monitoring", Name: "idle", OrLease: &resourcelock.Lease{Client: coordinationv1client.New(nil)},
 	})
-	must(t, err)
+	must.Succeed(t, err)
 	return prometheus.CollectorFunc(func(stores chan<- prometheus.Metric) {
 		all := make(chan prometheus.Metric, 100)
 		lock.Collector().Collect(all)
@@ -132,11 +134,11 @@ func storeMetrics(t *testing.T, m *redlock.Manager) prometheus.Collector {
 func (w *world) metrics(t *testing.T) (names []string) {
 	t.Helper()
 	lock := w.instances[0].manager.NewLock("any")
-	must(t, lock.TryLock(t.Context()))
-	must(t, lock.Unlock(t.Context()))
-	eventually(t, "the lease is counted", func() bool {
+	must.Succeed(t, lock.TryLock(t.Context()))
+	must.Succeed(t, lock.Unlock(t.Context()))
+	wait.For(t, "the lease is counted", func() bool {
 		families, err := w.instances[0].registry.Gather()
-		must(t, err)
+		must.Succeed(t, err)
 		names = nil
 		leases := false
 		for _, f := range families {
@@ -145,6 +147,7 @@ func (w *world) metrics(t *testing.T) (names []string) {
 		}
 		return leases
 	})
+
 	return names
 }
 
@@ -161,47 +164,31 @@ func (w *world) leader() *election.Elector {
 func (w *world) happens(t *testing.T) {
 	t.Helper()
 	ctx := t.Context()
-	must(t, w.leader().StepDown(ctx))
-	eventually(t, "another leads", func() bool { return w.leader() != nil })
-	must(t, w.redis.Client().Del(ctx, "{monitoring/test}:lease").Err())
+	must.Succeed(t, w.leader().StepDown(ctx))
+	wait.For(t, "another leads", func() bool { return w.leader() != nil })
+	must.Succeed(t, w.redis.Client().Del(ctx, "{monitoring/test}:lease").Err())
 
 	ours, theirs := w.instances[0].manager.NewLock("orders:1"), w.instances[1].manager.NewLock("orders:1")
-	must(t, ours.TryLock(ctx))
+	must.Succeed(t, ours.TryLock(ctx))
 	if err := theirs.TryLock(ctx); !errors.Is(err, redlock.ErrNotAcquired) {
 		t.Fatalf("a lease that is held: %v", err)
 	}
 	waited := make(chan error)
 	go func() { waited <- theirs.Lock(ctx) }()
 	time.Sleep(300 * time.Millisecond)
-	must(t, ours.Extend(ctx, time.Minute))
-	must(t, ours.Unlock(ctx))
-	must(t, <-waited)
-	must(t, w.redis.Client().Del(ctx, "orders:1").Err())
+	must.Succeed(t, ours.Extend(ctx, time.Minute))
+	must.Succeed(t, ours.Unlock(ctx))
+	must.Succeed(t, <-waited)
+	must.Succeed(t, w.redis.Client().Del(ctx, "orders:1").Err())
 	if err := theirs.Extend(ctx, time.Minute); !errors.Is(err, redlock.ErrLockLost) {
 		t.Fatalf("a lease that is gone: %v", err)
 	}
 
 	renewed := w.instances[0].hasty.NewLock("orders:"+rand.Text(), redlock.WithAutoRenew(50*time.Millisecond))
-	must(t, renewed.Lock(ctx))
+	must.Succeed(t, renewed.Lock(ctx))
 	w.redis.Stop() // shorter than RenewDeadline
 	time.Sleep(400 * time.Millisecond)
 	w.redis.Continue()
 	t.Cleanup(func() { _ = renewed.Unlock(context.Background()) })
-	eventually(t, "one leads", func() bool { return w.leader() != nil })
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(30 * time.Second); !ok(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("after 30s it is not so that %s", what)
-		}
-	}
+	wait.For(t, "one leads", func() bool { return w.leader() != nil })
 }

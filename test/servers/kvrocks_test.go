@@ -31,7 +31,7 @@ func startKvrocks(t *testing.T) string {
 	}
 	process.StartFor(t, exec.Command(program, "--bind", host, "--port", port, "--dir", dir, "--pidfile", filepath.Join(dir, "pid")))
 	m := open(t, address, seedConfig)
-	wait.ForSuccess(t, startWithin, "Kvrocks answers", func() error { return m.Probe(t.Context(), "probe", "") })
+	wait.ForSuccess(t, "Kvrocks answers", func() error { return m.Probe(t.Context(), "probe", "") })
 	t.Logf("started Kvrocks at %s", address)
 	return address
 }

@@ -55,7 +55,7 @@ func replicate(t *testing.T, s *redistest.Server, addr string) {
 	t.Helper()
 	host, port, _ := net.SplitHostPort(addr)
 	do(t, s, "REPLICAOF "+host+" "+port)
-	wait.For(t, time.Minute, s.Addr()+" is a replica of "+addr, func() bool { return replication(t, s, "master_link_status") == "up" })
+	wait.For(t, s.Addr()+" is a replica of "+addr, func() bool { return replication(t, s, "master_link_status") == "up" })
 }
 
 func replication(t *testing.T, s *redistest.Server, item string) string {
@@ -67,7 +67,7 @@ func awaitCopy(t *testing.T, primary, replica *redistest.Server) {
 	t.Helper()
 	marker := redistest.Key(t)
 	do(t, primary, "SET "+marker+" 1")
-	wait.For(t, time.Minute, replica.Addr()+" gets the writes of "+primary.Addr(), func() bool {
+	wait.For(t, replica.Addr()+" gets the writes of "+primary.Addr(), func() bool {
 		return replica.Client().Exists(t.Context(), marker).Val() != 0
 	})
 }

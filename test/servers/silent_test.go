@@ -24,7 +24,7 @@ const findsWithin = 3 * time.Second
 
 func awaitAnswer(t *testing.T, client *redis.Client) {
 	t.Helper()
-	wait.ForSuccess(t, time.Minute, "Redis answers", func() error { return client.Ping(t.Context()).Err() })
+	wait.ForSuccess(t, "Redis answers", func() error { return client.Ping(t.Context()).Err() })
 }
 
 // awaitRenewal waits until the leader renews its lease on the new primary.

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 )
 
@@ -31,14 +32,14 @@ type shell struct {
 func startShell(t *testing.T) *shell {
 	t.Helper()
 	output, sink, err := os.Pipe()
-	must(t, err)
+	must.Succeed(t, err)
 	defer sink.Close()
 	cmd := exec.Command("bash", "-e", "-o", "pipefail")
 	cmd.Dir, cmd.Stdout, cmd.Stderr = t.TempDir(), sink, sink
 	input, err := cmd.StdinPipe()
-	must(t, err)
+	must.Succeed(t, err)
 	bash, err := process.Start(cmd)
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() {
 		bash.Kill()
 		_ = output.Close()
@@ -50,10 +51,10 @@ func startShell(t *testing.T) *shell {
 func (s *shell) run(commands string) string {
 	s.t.Helper()
 	const end = "--- the step has ended"
-	must(s.t, os.WriteFile(s.script, []byte(commands), 0o600))
-	must(s.t, s.output.SetReadDeadline(time.Now().Add(stepTimeout)))
+	must.Succeed(s.t, os.WriteFile(s.script, []byte(commands), 0o600))
+	must.Succeed(s.t, s.output.SetReadDeadline(time.Now().Add(stepTimeout)))
 	_, err := fmt.Fprintf(s.input, ". %q </dev/null; echo %q\n", s.script, end)
-	must(s.t, err)
+	must.Succeed(s.t, err)
 
 	var printed strings.Builder
 	for s.lines.Scan() {
@@ -65,11 +66,4 @@ func (s *shell) run(commands string) string {
 	}
 	s.t.Fatalf("these commands failed (%v):\n%s\nThey printed:\n%s", s.lines.Err(), commands, &printed)
 	return ""
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

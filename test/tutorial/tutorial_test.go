@@ -9,15 +9,17 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestTutorial(t *testing.T) {
 	page, err := os.ReadFile("../../docs/tutorial.md")
-	must(t, err)
+	must.Succeed(t, err)
 	standIns, err := filepath.Abs("testdata/standins.sh")
-	must(t, err)
+	must.Succeed(t, err)
 	sh := startShell(t)
 	sh.run(". " + standIns)
 
@@ -47,10 +49,10 @@ func follow(t *testing.T, sh *shell, steps []step) (output string) {
 func edit(t *testing.T, file, diff string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
-	must(t, err)
+	must.Succeed(t, err)
 	changed, err := applyDiff(string(text), diff)
 	if err != nil {
 		t.Fatalf("%s: %v", file, err)
 	}
-	must(t, os.WriteFile(file, []byte(changed), 0o600))
+	must.Succeed(t, os.WriteFile(file, []byte(changed), 0o600))
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 func TestServerWithTLSRequiresACertificate(t *testing.T) {
@@ -31,5 +33,5 @@ func TestServerWithTLSRequiresACertificate(t *testing.T) {
 		_ = c.Close()
 	}
 	s.Restart()
-	eventually(t, "the server lets its client in again", func() bool { return s.Client().Ping(t.Context()).Err() == nil })
+	wait.For(t, "the server lets its client in again", func() bool { return s.Client().Ping(t.Context()).Err() == nil })
 }

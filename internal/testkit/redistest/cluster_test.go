@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // clusterClient returns a client that only knows the addresses, and does not follow redirections.
@@ -28,7 +30,7 @@ func TestClusterPromotesTheReplicaOfAKilledMaster(t *testing.T) {
 	}
 	master := c.MasterOf("k")
 	replica := c.ReplicaOf(master)
-	eventually(t, "the key is replicated", func() bool { return replica.Client().DBSize(t.Context()).Val() == 1 })
+	wait.For(t, "the key is replicated", func() bool { return replica.Client().DBSize(t.Context()).Val() == 1 })
 	master.Kill()
 	c.AwaitOK()
 	if got := c.MasterOf("k"); got != replica {
@@ -106,13 +108,13 @@ func TestProxiedClusterHoldsReplication(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, "the replication is held", func() bool { return proxy.Held(ToClient) > 0 })
-	eventually(t, "the first key is replicated", func() bool { return replica.exists("k") })
+	wait.For(t, "the replication is held", func() bool { return proxy.Held(ToClient) > 0 })
+	wait.For(t, "the first key is replicated", func() bool { return replica.exists("k") })
 	if replica.exists("{k}held-key") || replica.exists("{k}later") {
 		t.Error("what is written behind the held key is replicated")
 	}
 	proxy.Release(ToClient)
-	eventually(t, "all is replicated", func() bool { return replica.exists("{k}held-key") && replica.exists("{k}later") })
+	wait.For(t, "all is replicated", func() bool { return replica.exists("{k}held-key") && replica.exists("{k}later") })
 }
 
 // exists also works on a replica.

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 const (
@@ -107,13 +109,13 @@ func TestHold(t *testing.T) {
 	s, p, c := behindProxy(t)
 	p.Hold(ToServer)
 	lost(t, c, "a") // the client closes the connection
-	eventually(t, "the command is held", func() bool { return p.Held(ToServer) > 0 })
+	wait.For(t, "the command is held", func() bool { return p.Held(ToServer) > 0 })
 	if p.Held(ToClient) != 0 || has(t, s, "a") {
 		t.Fatal("something else was held, or the command was not")
 	}
 	lost(t, c, "b") // on a connection opened later, from its first byte on
 	p.Release(ToServer)
-	eventually(t, "the command arrives, late", func() bool { return has(t, s, "a") })
+	wait.For(t, "the command arrives, late", func() bool { return has(t, s, "a") })
 	set(t, c, "c")
 }
 
@@ -121,7 +123,7 @@ func TestHoldReplies(t *testing.T) {
 	s, p, c := behindProxy(t)
 	p.Hold(ToClient)
 	lost(t, c, "a")
-	eventually(t, "the command is not held", func() bool { return has(t, s, "a") })
+	wait.For(t, "the command is not held", func() bool { return has(t, s, "a") })
 	p.Release(Both)
 	set(t, c, "b")
 }
@@ -162,7 +164,7 @@ func TestHoldMatching(t *testing.T) {
 			t.Fatal("the command was not held")
 		}
 		p.Release(dir)
-		eventually(t, "the command arrives, late", func() bool { return has(t, s, "slow") })
+		wait.For(t, "the command arrives, late", func() bool { return has(t, s, "slow") })
 		set(t, c, "slow")
 	}
 }
@@ -189,7 +191,7 @@ func TestCut(t *testing.T) {
 	defer func() { _ = conn.Close() }()
 	p.Hold(ToServer)
 	_, _ = io.WriteString(conn, "SET held v\r\n")
-	eventually(t, "the command is held", func() bool { return p.Held(ToServer) > 0 })
+	wait.For(t, "the command is held", func() bool { return p.Held(ToServer) > 0 })
 	p.Cut()
 	if _, err := conn.Read(make([]byte, 1)); err == nil || err == io.EOF {
 		t.Errorf("the client was not reset: %v", err)

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 func sentinelClient(t *testing.T, d *Sentinel) *redis.Client {
@@ -26,7 +28,7 @@ func TestSentinelPromotesTheReplica(t *testing.T) {
 			primary, replica := d.Primary(), d.Replica()
 			client := sentinelClient(t, d)
 			set(t, client, "k")
-			eventually(t, "the key is replicated", func() bool { return replica.exists("k") })
+			wait.For(t, "the key is replicated", func() bool { return replica.exists("k") })
 			fail(primary)
 			d.await("the replica is promoted", d.Err)
 			if got := d.Primary(); got != replica {
@@ -56,10 +58,10 @@ func TestProxiedSentinelHoldsReplication(t *testing.T) {
 	client, proxy := sentinelClient(t, d), d.Proxy(d.Primary())
 	replica := d.Replica()
 	set(t, client, "k")
-	eventually(t, "the first key is replicated", func() bool { return replica.exists("k") })
+	wait.For(t, "the first key is replicated", func() bool { return replica.exists("k") })
 	proxy.HoldMatching(ToClient, "held-key")
 	set(t, client, "held-key")
-	eventually(t, "the replication is held", func() bool { return proxy.Held(ToClient) > 0 })
+	wait.For(t, "the replication is held", func() bool { return proxy.Held(ToClient) > 0 })
 	if replica.exists("held-key") {
 		t.Error("the held key is replicated")
 	}

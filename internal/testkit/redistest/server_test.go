@@ -13,6 +13,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"go.uber.org/goleak"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -170,7 +172,7 @@ func TestServerDiesWithTheTestBinary(t *testing.T) {
 	if addr == "" {
 		t.Fatal("the child process has started no server")
 	}
-	eventually(t, "the server is gone", func() bool {
+	wait.For(t, "the server is gone", func() bool {
 		conn, err := net.Dial("tcp", addr)
 		if err == nil {
 			_ = conn.Close()
@@ -194,14 +196,5 @@ func set(t *testing.T, c *redis.Client, key string) {
 	t.Helper()
 	if err := c.Set(t.Context(), key, "v", 0).Err(); err != nil {
 		t.Fatalf("set %s: %v", key, err)
-	}
-}
-
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patient); !cond(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", patient, what)
-		}
 	}
 }
