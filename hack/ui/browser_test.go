@@ -2,7 +2,6 @@ package ui
 
 import (
 	"context"
-	"os"
 	"os/exec"
 	"testing"
 	"time"
@@ -34,9 +33,8 @@ func newTab(t *testing.T) *tab {
 	for _, flag := range []string{"disable-quic", "disable-background-networking", "disable-component-update", "disable-sync"} {
 		options = append(options, chromedp.Flag(flag, true))
 	}
-	if os.Getuid() == 0 {
-		options = append(options, chromedp.NoSandbox)
-	}
+	// Chromium has no sandbox for root, or on GitHub's runners. The browser opens only our own page.
+	options = append(options, chromedp.NoSandbox)
 	ctx, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	t.Cleanup(stop)
 	ctx, stop = chromedp.NewContext(ctx)
