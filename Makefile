@@ -101,10 +101,11 @@ cover: redis-server prometheus sqlite3 interpreters ## statement coverage of all
 	@echo "line by line: go tool cover -html=cover.out"
 
 .PHONY: lint
-lint: ## gofmt, vet, staticcheck, go.mod, and the rules on imports
+lint: ## gofmt, vet, staticcheck, go.mod, the rules on imports, and the texts of the mutants
 	@files=$$(gofmt -l .) || exit 1; \
 		if [ -n "$$files" ]; then echo "not formatted (run: make fmt): $$files"; exit 1; fi
 	@GO="$(GO)" hack/check-imports.sh
+	$(GO) run ./hack/mutants -check
 	@set -e; for module in . $(NESTED); do \
 		echo "checking $$module"; \
 		(cd $$module && $(GO) mod tidy -diff && $(GO) vet -tags $(TAGS) ./... && $(TOOL) staticcheck -tags $(TAGS) ./...); \

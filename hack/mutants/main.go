@@ -27,6 +27,7 @@ type result struct {
 func main() {
 	only := flag.String("only", "", "run the mutants whose name, file or tests contain this")
 	jobs := flag.Int("jobs", runtime.NumCPU(), "how many to hunt for at a time")
+	isCheck := flag.Bool("check", false, "only check that the text and the test of each mutant are in the sources")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -38,12 +39,15 @@ func main() {
 		}
 	}
 	err := checkTexts(chosen)
-	if err == nil {
+	if err == nil && !*isCheck {
 		err = checkTests(ctx, chosen)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
+	}
+	if *isCheck {
+		return
 	}
 	results := huntAll(ctx, chosen, *jobs)
 	if found := report(results); found < len(results) || found == 0 {
