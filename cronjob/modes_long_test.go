@@ -2,5 +2,7 @@
 
 package cronjob
 
-// hack/test-long.sh runs all tests that call inBothModes, wherever they are.
+// Tests in all files run on three nodes too, so the directive has `make test-long` run the whole package.
+//
+//long:package
 func init() { modes = append(modes, 3) }

@@ -13,15 +13,7 @@ KUBEBUILDER_ASSETS=$(hack/envtest/servers.sh "${more[@]}" | tail -n 1)
 export KUBEBUILDER_ASSETS REDISTEST_REQUIRED=1
 status=0
 # test/kind is a module of its own. Measurements run alone. The other tests mostly wait, so many can run at the same time.
-run_suite() { "$GO" -C "test/$suite" test -tags "$suite" -race -vet=off -count=1 -timeout 15m -parallel 6 -v "$@" . || status=$?; }
-if [ "$suite" = envtest ] && [[ " $*" != *" -run"* && " $*" != *" -skip"* ]]; then
-	# These two long measurements bear each other, but not the others.
-	pair='^Test(CronControllerCompletesEachDueTickOnce|GracefulHandover)$'
-	run_suite -run "$pair" "$@"
-	run_suite -skip "$pair" "$@"
-else
-	run_suite "$@"
-fi
+"$GO" -C "test/$suite" test -tags "$suite" -race -vet=off -count=1 -timeout 25m -parallel 6 -v "$@" . || status=$?
 if [ "$suite" = envtest ]; then
 	# Not with the race detector: it would slow the 130 processes whose times are judged. TestBadDays is for `make bad-days`.
 	"$GO" -C test/baddays test -tags envtest -vet=off -count=1 -timeout 10m -v -skip '^TestBadDays$' "$@" . || status=$?

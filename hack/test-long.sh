@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Runs the tests in the files with the build tag long, without the other tests of their packages. Arguments go to `go test`.
+# Runs the tests in the files with the build tag long. The other tests of a package run only if one of its files has the line
+# //long:package. Arguments go to `go test`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 files=$(
 	grep -rlE --include='*_test.go' '^//go:build (.* )?long( |$)' .
-	grep -l inBothModes ./cronjob/*_test.go # with the tag, these also run on three nodes
+	grep -rlx --include='*_test.go' //long:package . | while read -r file; do ls "${file%/*}"/*_test.go; done
 )
 tests=$(xargs sed -nE 's/^func ((Test|Example|Fuzz)[A-Za-z0-9_]*)\(.*/\1/p' <<<"$files" | paste -sd '|' -)
 packages=$(sed 's|/[^/]*$||' <<<"$files" | sort -u)

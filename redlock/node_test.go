@@ -59,13 +59,7 @@ func startFor(t *testing.T, kind string) *redistest.Server {
 	if !strings.Contains(kind, "cluster") {
 		return redistest.Start(t)
 	}
-	s := redistest.Start(t, redistest.WithArgs("--cluster-enabled", "yes"))
-	must.Succeed(t, s.Client().Do(t.Context(), "CLUSTER", "ADDSLOTSRANGE", 0, 16383).Err())
-	wait.For(t, "the cluster is up", func() bool {
-		return strings.Contains(s.Client().ClusterInfo(t.Context()).Val(), "cluster_state:ok")
-	})
-
-	return s
+	return redistest.StartClusterOfOne(t)
 }
 
 func TestEveryKindOfNode(t *testing.T) {

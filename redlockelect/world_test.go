@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
-	"github.com/alicebob/miniredis/v2/server"
 	"github.com/go-logr/logr"
 	"github.com/go-logr/logr/funcr"
 	"go.uber.org/goleak"
@@ -22,6 +21,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/memredis"
 	"github.com/ndyakov/go-redlock/internal/redislog"
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/internal/testkit/kubelet"
@@ -68,12 +68,7 @@ func inWorld(t *testing.T, d durations, test func(*world)) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // go-redis looks only once a second whether a client is closed.
 		w := &world{t: t, durations: d, terms: make(chan term, 10)}
 		w.redis, _ = bubble.Redis(t)
-		w.redis.Server().SetPreHook(func(p *server.Peer, command string, _ ...string) bool {
-			if command == "INFO" {
-				p.WriteBulk("run_id:e1\r\nmaster_replid:e1\r\n")
-			}
-			return command == "INFO"
-		})
+		memredis.GiveID(w.redis)
 		test(w)
 	})
 }

@@ -8,13 +8,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/alicebob/miniredis/v2/server"
 	"github.com/go-logr/logr/funcr"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/leaderelection"
 
 	internal "github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/memredis"
 	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -33,12 +33,7 @@ func (s servers) withID(id string) servers { return s.withInfo("master_replid:" 
 
 func (s servers) withInfo(lines ...string) servers {
 	for _, m := range s {
-		m.Server().SetPreHook(func(p *server.Peer, command string, _ ...string) bool {
-			if command == "INFO" {
-				p.WriteBulk(strings.Join(lines, "\r\n") + "\r\n")
-			}
-			return command == "INFO"
-		})
+		memredis.SetInfo(m, lines...)
 	}
 	return s
 }

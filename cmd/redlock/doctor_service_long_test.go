@@ -12,14 +12,14 @@ import (
 
 func TestDoctorKeepsTLSInTheAddressOfACluster(t *testing.T) {
 	certificates := redistest.NewCertificates(t)
-	address := startClusterOfOne(t, redistest.WithTLS(certificates)).Addr()
+	address := redistest.StartClusterOfOne(t, redistest.WithTLS(certificates)).Addr()
 	ca, cert, key := certificates.ClientFiles()
 	followAdvice(t, []string{"--redis", "rediss://" + address}, "--redis=rediss-cluster://"+address+" --volatile",
 		"--ca", ca, "--cert", cert, "--key", key)
 }
 
 func TestDoctorOffersOnlyWhatTheServerHas(t *testing.T) {
-	cluster := startClusterOfOne(t)
+	cluster := redistest.StartClusterOfOne(t)
 	at := func(traits redistest.Traits) []string {
 		return []string{"--redis", "redis-cluster://" + redistest.NewService(t, cluster, traits).Addr(), "--volatile"}
 	}

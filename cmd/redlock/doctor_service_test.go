@@ -5,23 +5,10 @@ import (
 	"maps"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
-
-// startClusterOfOne starts a Cluster whose only server has all slots.
-func startClusterOfOne(t *testing.T, opts ...redistest.Option) *redistest.Server {
-	s := redistest.Start(t, append(opts, redistest.WithClusterMode(), redistest.WithArgs("--cluster-announce-ip", "127.0.0.1"))...)
-	must.Succeed(t, s.Client().ClusterAddSlotsRange(t.Context(), 0, 16383).Err())
-	for end := time.Now().Add(time.Minute); !strings.Contains(s.Client().ClusterInfo(t.Context()).Val(), "cluster_state:ok"); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the Cluster accepts no commands")
-		}
-	}
-	return s
-}
 
 // withTwoReplicas returns the traits of a service that reports two replicas.
 func withTwoReplicas(traits redistest.Traits) redistest.Traits {
@@ -52,7 +39,7 @@ func followAdvice(t *testing.T, args []string, wantFlags string, more ...string)
 }
 
 func TestDoctorGivesALineThatWorksForAClusterBehindOneAddress(t *testing.T) {
-	address := redistest.NewService(t, startClusterOfOne(t), withTwoReplicas(redistest.Serverless)).Addr()
+	address := redistest.NewService(t, redistest.StartClusterOfOne(t), withTwoReplicas(redistest.Serverless)).Addr()
 	out := examine(t, []string{"--redis", address, "--volatile"}, exitFailure,
 		"give its address as redis-cluster://"+address, "Left to chance", "has no WAIT", "cannot tell this server from its replica", "has no CONFIG GET")
 	wantNone(t, out, "NewClusterClient", "--address-ttl", "--replica-acks", "+config|get", "+info", "safe")

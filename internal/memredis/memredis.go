@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"strings"
 
 	"github.com/alicebob/miniredis/v2"
 	miniserver "github.com/alicebob/miniredis/v2/server"
@@ -28,7 +29,12 @@ func Listen() (*miniredis.Miniredis, error) {
 
 // GiveID lets a running server answer INFO with an ID, which miniredis lacks. Candidates warn of a server without one.
 func GiveID(s *miniredis.Miniredis) {
-	info := fmt.Sprintf("run_id:%x\r\n", rand.Uint64())
+	SetInfo(s, fmt.Sprintf("run_id:%x", rand.Uint64()))
+}
+
+// SetInfo lets a running server answer INFO with these lines. It replaces the server's pre-hook.
+func SetInfo(s *miniredis.Miniredis, lines ...string) {
+	info := strings.Join(lines, "\r\n") + "\r\n"
 	s.Server().SetPreHook(func(p *miniserver.Peer, command string, _ ...string) bool {
 		if command == "INFO" {
 			p.WriteBulk(info)

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
-	"github.com/alicebob/miniredis/v2/server"
 
+	"github.com/ndyakov/go-redlock/internal/memredis"
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 )
 
@@ -177,12 +177,7 @@ var (
 
 func (s scenario) run(t *testing.T) {
 	m, client := bubble.Redis(t)
-	m.Server().SetPreHook(func(p *server.Peer, command string, _ ...string) bool {
-		if command == "INFO" { // miniredis has no replication ID
-			p.WriteBulk(s.info + "\r\nmaster_replid:e1")
-		}
-		return command == "INFO"
-	})
+	memredis.SetInfo(m, s.info, "master_replid:e1")
 	if s.after == "" {
 		s.after = s.before
 	}

@@ -59,7 +59,12 @@ type server struct {
 
 func newServer(t *testing.T, rules []string, opts ...redistest.Option) *server {
 	t.Helper()
-	s := redistest.Start(t, opts...)
+	return restrict(t, redistest.Start(t, opts...), rules)
+}
+
+// restrict replaces the default user of s by an admin and a user with the rules.
+func restrict(t *testing.T, s *redistest.Server, rules []string) *server {
+	t.Helper()
 	ctx := t.Context()
 	if err := s.Client().ACLSetUser(ctx, "admin", "on", ">admin", "allkeys", "allchannels", "allcommands").Err(); err != nil {
 		t.Fatal(err)

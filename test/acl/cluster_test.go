@@ -35,16 +35,7 @@ func without(rules []string, unwanted ...string) []string {
 // newCluster returns a Cluster of one server with all slots, which is enough to show the rights.
 func newCluster(t *testing.T, rules []string) *server {
 	t.Helper()
-	s := newServer(t, append(documented(t), rules...), redistest.WithClusterMode())
-	if err := s.admin.ClusterAddSlotsRange(t.Context(), 0, 16383).Err(); err != nil {
-		t.Fatal(err)
-	}
-	for deadline := time.Now().Add(10 * time.Second); !strings.Contains(s.admin.ClusterInfo(t.Context()).Val(), "cluster_state:ok"); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the Cluster accepts no commands")
-		}
-	}
-	return s
+	return restrict(t, redistest.StartClusterOfOne(t), append(documented(t), rules...))
 }
 
 // leaseOnCluster acquires and releases a lease with a Cluster client, whose user has these additional rules.

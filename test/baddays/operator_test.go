@@ -43,7 +43,6 @@ func runOperator(args []string) error {
 	busy := flags.Int("busy", 0, "goroutines of a leader that compute without a pause")
 	var leader redlockctrl.Config
 	leader.BindFlags(flags)
-	flags.DurationVar(&leader.MaxAPIOutage, "max-api-outage", 0, "sets Config.MaxAPIOutage")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}

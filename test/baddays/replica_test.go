@@ -98,7 +98,7 @@ func (r *replica) args() []string {
 		args = append(args, "--mounts="+kubelet.MountInfo(1+r.index, int(r.instances.Load())))
 	}
 	if c.plane != nil && r.setup == bothStores { // No pace shortens the start of kube-apiserver.
-		args = append(args, "--max-api-outage="+maxAPIOutage.String())
+		args = append(args, "--leader-elect-redis-max-api-outage="+maxAPIOutage.String())
 	}
 	return args
 }

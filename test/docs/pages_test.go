@@ -106,7 +106,7 @@ var languages = map[string]func(block) error{
 	"yaml":    parseYAML,
 	"console": prompts,
 	"sh":      parseShell,
-	"diff":    unchecked, // test/tutorial applies them
+	"diff":    unchecked, // test/tutorial applies only those of the tutorial
 	"sql":     unchecked,
 	"text":    unchecked,
 	"mermaid": unchecked,

@@ -17,8 +17,13 @@ import (
 // shortLease lets a tick be taken over before the next one is due.
 const shortLease = "--lease-duration=4s"
 
-// The test judges times, so hack/test-envtest.sh runs it only beside TestGracefulHandover.
-func TestCronControllerCompletesEachDueTickOnce(t *testing.T) {
+// Both tests are long and judge times, so they run beside each other and beside no other test.
+func TestCronControllerAndGracefulHandover(t *testing.T) {
+	t.Run("ticks", testCronControllerCompletesEachDueTickOnce)
+	t.Run("handover", testGracefulHandover)
+}
+
+func testCronControllerCompletesEachDueTickOnce(t *testing.T) {
 	c := newCronCluster(t)
 	t.Parallel() // not before: the compiler would disturb the other test
 	for range 3 {

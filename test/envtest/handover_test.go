@@ -9,8 +9,8 @@ import (
 
 // With controller-runtime's defaults and graceful stops, the next leader works within milliseconds with Redis and FastHandover,
 // and at its next RetryPeriod with a Lease. Epochs grow by one.
-func TestGracefulHandover(t *testing.T) {
-	t.Parallel() // hack/test-envtest.sh runs it only beside the cron controller
+func testGracefulHandover(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name    string
 		by      lockKind

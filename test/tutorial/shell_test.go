@@ -38,12 +38,8 @@ func startShell(t *testing.T) *shell {
 	cmd.Dir, cmd.Stdout, cmd.Stderr = t.TempDir(), sink, sink
 	input, err := cmd.StdinPipe()
 	must.Succeed(t, err)
-	bash, err := process.Start(cmd)
-	must.Succeed(t, err)
-	t.Cleanup(func() {
-		bash.Kill()
-		_ = output.Close()
-	})
+	t.Cleanup(func() { _ = output.Close() })
+	process.StartFor(t, cmd)
 	return &shell{t: t, input: input, output: output, lines: bufio.NewScanner(output), script: filepath.Join(t.TempDir(), "step.sh")}
 }
 

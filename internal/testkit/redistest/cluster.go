@@ -2,8 +2,12 @@ package redistest
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 const (
@@ -29,6 +33,17 @@ func StartCluster(tb testing.TB, opts ...Option) *Cluster {
 func StartProxiedCluster(tb testing.TB, opts ...Option) *Cluster {
 	tb.Helper()
 	return startCluster(tb, true, opts)
+}
+
+// StartClusterOfOne starts a Cluster whose only server has all slots, and waits until it accepts commands.
+func StartClusterOfOne(tb testing.TB, opts ...Option) *Server {
+	tb.Helper()
+	s := Start(tb, append([]Option{WithClusterMode(), WithArgs("--cluster-announce-ip", "127.0.0.1")}, opts...)...)
+	must.Succeed(tb, s.Client().ClusterAddSlotsRange(tb.Context(), 0, clusterSlots-1).Err())
+	wait.For(tb, "the Cluster accepts commands", func() bool {
+		return strings.Contains(s.Client().ClusterInfo(tb.Context()).Val(), "cluster_state:ok")
+	})
+	return s
 }
 
 func startCluster(tb testing.TB, proxied bool, opts []Option) *Cluster {
