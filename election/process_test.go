@@ -34,7 +34,7 @@ func quick(c *Config) {
 // ends, and every few milliseconds "look", the time, and the result of IsLeader.
 func candidateProcess(addr string) {
 	rdb := redis.NewClient(&redis.Options{Addr: addr})
-	m, err := redlock.NewSingle(rdb)
+	m, err := redlock.NewSingle(rdb, redlock.Config{OperationTimeout: redistest.OperationTimeout})
 	if err != nil {
 		panic(err)
 	}
@@ -72,7 +72,7 @@ func TestPausedProcessLearnsOfTheLossFromItsFirstCall(t *testing.T) {
 		t.Fatalf("the candidate says %q", lines.Text())
 	}
 
-	m, err := redlock.NewSingle(connect(t, addr))
+	m, err := redlock.NewSingle(connect(t, addr), redlock.Config{OperationTimeout: redistest.OperationTimeout})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -104,10 +105,8 @@ func TestThousandElectorsSurviveARestartOfRedis(t *testing.T) {
 
 	stop()
 	running.Wait()
-	for deadline := time.Now().Add(10 * time.Second); runtime.NumGoroutine() > before+20; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d goroutines before, %d after", before, runtime.NumGoroutine())
-		}
+	if !wait.Until(wait.Timeout, func() bool { return runtime.NumGoroutine() <= before+20 }) {
+		t.Fatalf("%d goroutines before, %d after", before, runtime.NumGoroutine())
 	}
 }
 
@@ -123,7 +122,7 @@ func (s *shard) knownTo(epoch uint64) bool {
 
 func awaitAll(t *testing.T, all []*shard, what string, ok func(*shard) bool) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(wait.Timeout); ; time.Sleep(10 * time.Millisecond) {
 		n := 0
 		for _, s := range all {
 			if ok(s) {

@@ -3,8 +3,8 @@ package redlock_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -29,39 +29,29 @@ func withReadTimeout(d time.Duration) func(*redis.Options) {
 func TestSilentNodeDoesNotDelayAcquisition(t *testing.T) {
 	for name, timeout := range readTimeouts {
 		t.Run(name, func(t *testing.T) {
-			// Given three servers, one of which accepts connections and never answers,
-			s := newSite(t, 3)
-			m := s.manager(t, redlock.Config{OperationTimeout: atOnce * 2}, withReadTimeout(timeout))
-			for i := range s.proxies {
-				s.proxies[i].Hold(redistest.Both)
-				var times []time.Duration
-				var locks []*redlock.Lock
-				for range 5 {
-					l := m.NewLock(redistest.Key(t))
-					// when a lease is acquired,
+			inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
+				p := w.instanceWithReadTimeout(t, timeout, redlock.Config{})
+				for i, link := range p.links {
+					link.Hold(bubble.Both)
 					begin := time.Now()
-					must.Succeed(t, l.TryLock(t.Context()))
-					times, locks = append(times, time.Since(begin)), append(locks, l)
+					var locks []*redlock.Lock
+					for j := range 5 {
+						l := p.NewLock(fmt.Sprint("k", i, j))
+						must.Succeed(t, l.TryLock(t.Context()))
+						locks = append(locks, l)
+					}
+					if d := time.Since(begin); d > 0 {
+						t.Errorf("the acquisitions without node %d took %v", i, d)
+					}
+					link.Release(bubble.Both)
+					for _, l := range locks {
+						_ = l.Unlock(t.Context())
+						time.Sleep(time.Second)
+						w.wantFree(t, l.Key())
+					}
 				}
-				// then it takes no longer than without that server.
-				wantAtOnce(t, times)
-				s.proxies[i].Release(redistest.Both)
-				for _, l := range locks {
-					_ = l.Unlock(t.Context())
-					s.wantFree(t, l.Key(), 10*time.Second)
-				}
-			}
+			})
 		})
-	}
-}
-
-// atOnce is less than the time for which these tests let a Manager wait, and more than a busy machine takes.
-const atOnce = time.Second
-
-func wantAtOnce(t *testing.T, times []time.Duration) {
-	t.Helper()
-	if longest := slices.Max(times); longest > atOnce {
-		t.Errorf("an acquisition took %v", longest)
 	}
 }
 
@@ -74,7 +64,7 @@ func TestLateSetOnASilentNodeBelongsToTheLease(t *testing.T) {
 	must.Succeed(t, l.TryLock(t.Context())) // the first command to a server is no SET
 	s.awaitOnAll(t, l.Key())
 	mustRelease(t, l)
-	s.wantFree(t, l.Key(), time.Second)
+	s.wantFree(t, l.Key())
 	s.proxies[2].Hold(redistest.ToServer)
 	must.Succeed(t, l.TryLock(t.Context()))
 	wait.For(t, "the SET is on its way", func() bool { return s.proxies[2].Held(redistest.ToServer) > 0 })
@@ -87,7 +77,7 @@ func TestLateSetOnASilentNodeBelongsToTheLease(t *testing.T) {
 		t.Fatal("what arrived late is not the lease's")
 	}
 	mustRelease(t, l)
-	s.wantFree(t, l.Key(), time.Second)
+	s.wantFree(t, l.Key())
 }
 
 func TestAcquisitionsWithASilentNodeLeaveNoGoroutines(t *testing.T) {
@@ -95,34 +85,27 @@ func TestAcquisitionsWithASilentNodeLeaveNoGoroutines(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			// Given a silent node,
 			servers := redistest.StartN(t, 3)
-			var nodes []redlock.Node
-			for _, s := range servers {
-				nodes = append(nodes, dial(t, s.Addr(), withReadTimeout(timeout)))
-			}
-			m := manager(t, nodes, redlock.Config{OperationTimeout: atOnce * 2})
+			nodes := []redlock.Node{dial(t, servers[0].Addr()), dial(t, servers[1].Addr(), withReadTimeout(timeout)), dial(t, servers[2].Addr())}
+			m := realManager(t, nodes, redlock.Config{OperationTimeout: 2 * time.Second})
 			servers[1].Stop()
 			key := redistest.Key(t)
 			// when a hundred leases are acquired,
 			before := runtime.NumGoroutine()
-			var times []time.Duration
 			for range 100 {
 				key += "x"
-				begin := time.Now()
 				must.Succeed(t, m.NewLock(key).TryLock(t.Context()))
-				times = append(times, time.Since(begin))
 			}
-			wantAtOnce(t, times)
 			// then at most one command for each lease waits,
 			after := runtime.NumGoroutine()
 			if after > before+110 {
 				t.Errorf("%d goroutines before, %d right after", before, after)
 			}
-			// and soon none does, except a few in a client without timeouts.
+			// and before the leases expire none does, except a few in a client without timeouts.
 			allowed := before + 2
 			if timeout != 100*time.Millisecond {
 				allowed += 32
 			}
-			wait.For(t, "the goroutines are gone", func() bool { return runtime.NumGoroutine() <= allowed })
+			wait.Within(t, 20*time.Second, "the goroutines are gone", func() bool { return runtime.NumGoroutine() <= allowed })
 			t.Logf("goroutines: %d before, %d right after, %d later", before, after, runtime.NumGoroutine())
 			servers[1].Continue()
 			wait.For(t, "all goroutines are gone", func() bool { return runtime.NumGoroutine() <= before+2 })
@@ -131,35 +114,38 @@ func TestAcquisitionsWithASilentNodeLeaveNoGoroutines(t *testing.T) {
 }
 
 func TestSilentMajorityIsNotContention(t *testing.T) {
-	// Given three servers of which two do not answer,
-	s := newSite(t, 3)
-	const ot = 500 * time.Millisecond // shorter than the timeout of the client, whose error would be another one
-	m := s.manager(t, redlock.Config{OperationTimeout: ot, Attempts: 1})
-	s.proxies[0].Hold(redistest.Both)
-	s.proxies[2].Hold(redistest.Both)
-	l := m.NewLock(redistest.Key(t))
-	// when a lease is requested,
-	begin := time.Now()
-	err := l.TryLock(t.Context())
-	// then the error is returned in time and names the reason.
-	if d := time.Since(begin); d < ot || d > ot+atOnce {
-		t.Errorf("TryLock took %v", d)
-	}
-	wantIs(t, err, redlock.ErrNotAcquired)
-	q := quorumError(t, err)
-	if q.Succeeded != 1 || q.Required != 2 || len(q.NodeErrors) != 2 || q.NodeErrors[0] == nil || q.NodeErrors[2] == nil {
-		t.Errorf("error is %#v", q)
-	}
-	if text := err.Error(); !strings.Contains(text, "did not answer") || strings.Contains(text, "held by") {
-		t.Errorf("error is %q", text)
-	}
-	if l.Held() || isLost(l) {
-		t.Error("a lease that was never acquired is held, or lost")
-	}
-	// When the servers are back, no key is left.
-	s.proxies[0].Release(redistest.Both)
-	s.proxies[2].Release(redistest.Both)
-	s.wantFree(t, l.Key(), 2*ot)
+	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
+		// Given three servers of which two do not answer,
+		const ot = 500 * time.Millisecond // shorter than the timeout of the client, whose error would be another one
+		p := w.instance(t, redlock.Config{OperationTimeout: ot, Attempts: 1})
+		p.links[0].Hold(bubble.Both)
+		p.links[2].Hold(bubble.Both)
+		l := p.NewLock("k")
+		// when a lease is requested,
+		begin := time.Now()
+		err := l.TryLock(t.Context())
+		// then the error is returned in time and names the reason.
+		if d := time.Since(begin); d < ot || d > 2*ot {
+			t.Errorf("TryLock took %v", d)
+		}
+		wantIs(t, err, redlock.ErrNotAcquired)
+		q := quorumError(t, err)
+		if q.Succeeded != 1 || q.Required != 2 || len(q.NodeErrors) != 2 || q.NodeErrors[0] == nil || q.NodeErrors[2] == nil {
+			t.Errorf("error is %#v", q)
+		}
+		if text := err.Error(); !strings.Contains(text, "did not answer") || strings.Contains(text, "held by") {
+			t.Errorf("error is %q", text)
+		}
+		if l.Held() || isLost(l) {
+			t.Error("a lease that was never acquired is held, or lost")
+		}
+		// When the servers are back, no key is left.
+		p.links[0].Release(bubble.Both)
+		p.links[2].Release(bubble.Both)
+		time.Sleep(2 * ot)
+		synctest.Wait()
+		w.wantFree(t, l.Key())
+	})
 }
 
 // The SET waits on its connection. The release takes another one and does not wait.
@@ -173,19 +159,15 @@ func TestLateSetLeavesNoOwnerlessKey(t *testing.T) {
 			p.HoldMatching(redistest.ToServer, "nx\r\n")
 			p.HoldMatching(redistest.ToServer, "NX\r\n")
 		}
-		begin := time.Now()
 		if err := m.NewLock(key).TryLock(t.Context()); !errors.Is(err, redlock.ErrNotAcquired) {
 			t.Fatal(err)
 		}
-		if d := time.Since(begin); d > 2*ot+atOnce {
-			t.Errorf("TryLock took %v", d)
-		}
-		s.wantFree(t, key, atOnce)
+		s.wantFree(t, key)
 		for _, p := range s.proxies {
 			p.Release(redistest.Both)
 		}
 		time.Sleep(5 * ot) // they arrive, and are found
-		s.wantFree(t, key, atOnce)
+		s.wantFree(t, key)
 	})
 }
 
@@ -194,7 +176,7 @@ func TestAcquisitionIsUndoneWhenItsContextEnds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			onRealServers(t, func(t *testing.T, s *site) {
 				// Given acquisitions in progress,
-				const ot = 2 * atOnce
+				const ot = 2 * time.Second
 				m := s.manager(t, redlock.Config{OperationTimeout: ot})
 				l := m.NewLock(redistest.Key(t))
 				must.Succeed(t, l.TryLock(t.Context()))
@@ -205,12 +187,8 @@ func TestAcquisitionIsUndoneWhenItsContextEnds(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 				defer cancel()
 				// when the caller's context ends,
-				begin := time.Now()
 				err := l.TryLock(ctx)
-				// then the call returns its error at once,
-				if d := time.Since(begin); d > atOnce {
-					t.Errorf("TryLock took %v", d)
-				}
+				// then the call returns its error,
 				wantIs(t, err, context.DeadlineExceeded)
 				if l.Held() {
 					t.Error("it is held nevertheless")
@@ -219,7 +197,7 @@ func TestAcquisitionIsUndoneWhenItsContextEnds(t *testing.T) {
 				for _, p := range s.proxies {
 					p.Release(redistest.Both)
 				}
-				s.wantFree(t, l.Key(), 2*ot)
+				s.wantFree(t, l.Key())
 			})
 		})
 	}
@@ -254,7 +232,7 @@ func TestLostReplyOfSetIsNotContention(t *testing.T) {
 					nodes[i] = wrap(nodes[i])
 				}
 				const ot = 500 * time.Millisecond
-				m := manager(t, nodes, redlock.Config{Attempts: 1, OperationTimeout: ot})
+				m := realManager(t, nodes, redlock.Config{Attempts: 1, OperationTimeout: ot})
 				key := redistest.Key(t)
 				for _, p := range s.proxies {
 					p.CutOnReply(key)
@@ -272,7 +250,7 @@ func TestLostReplyOfSetIsNotContention(t *testing.T) {
 				if name == "plain node" {
 					time.Sleep(3 * ot) // its client may have repeated the SET after the release, which is then looked for again
 				}
-				s.wantFree(t, key, atOnce)
+				s.wantFree(t, key)
 			})
 		}
 	})
@@ -288,7 +266,7 @@ func TestNextAttemptSucceedsAfterALostReply(t *testing.T) {
 		l := m.NewLock(key)
 		must.Succeed(t, l.TryLock(t.Context()))
 		mustRelease(t, l)
-		s.wantFree(t, key, time.Second)
+		s.wantFree(t, key)
 	})
 }
 

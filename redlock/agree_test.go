@@ -45,7 +45,7 @@ func (p *instance) warm(t *testing.T) {
 func TestQuorumTokensGrowByOne(t *testing.T) {
 	for _, n := range []int{1, 3, 5} {
 		t.Run(modeOf(n), func(t *testing.T) {
-			m := newSite(t, n).manager(t, redlock.Config{OperationTimeout: 5 * time.Second}) // a failed attempt would use a token
+			m := newSite(t, n).manager(t, redlock.Config{}) // a failed attempt would use a token
 			key, counter := redistest.Key(t), redistest.Key(t)
 			for i := uint64(1); i <= 5; i++ {
 				l := m.NewLock(key, redlock.WithQuorumFencing(counter), redlock.WithMetadata("who: me"))

@@ -14,10 +14,11 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// A server that does not answer blocks a call no longer than the OperationTimeout.
+// A server that does not answer does not block a call.
 func TestCommandHasATimeoutEvenIfItsClientAndContextHaveNone(t *testing.T) {
 	for name, dir := range map[string]redistest.Direction{"before the SET arrived": redistest.ToServer, "before the reply came": redistest.ToClient} {
 		t.Run(name, func(t *testing.T) {
@@ -29,17 +30,13 @@ func TestCommandHasATimeoutEvenIfItsClientAndContextHaveNone(t *testing.T) {
 			mustRelease(t, warm)
 			l := m.NewLock(redistest.Key(t))
 			s.proxies[0].Hold(dir)
-			defer time.AfterFunc(5*time.Second, func() { s.proxies[0].Release(redistest.Both) }).Stop()
-			begin := time.Now()
+			defer time.AfterFunc(wait.Timeout, func() { s.proxies[0].Release(redistest.Both) }).Stop()
 			err := l.TryLock(context.Background())
-			if d := time.Since(begin); d < ot || d > 2*ot+atOnce {
-				t.Errorf("TryLock took %v", d)
-			}
 			if q := quorumError(t, err); q.Contended() || l.Held() {
 				t.Errorf("error is %v", err)
 			}
 			s.proxies[0].Release(redistest.Both)
-			s.wantFree(t, l.Key(), 3*ot)
+			s.wantFree(t, l.Key())
 		})
 	}
 }
@@ -86,7 +83,7 @@ func (processHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Pro
 // Tracing and metrics are hooks of the client. They see all commands, also if they are added after the Manager.
 func TestHooksSeeAllCommands(t *testing.T) {
 	c := dial(t, redistest.Single(t))
-	first := manager(t, []redlock.Node{c}, redlock.Config{})
+	first := realManager(t, []redlock.Node{c}, redlock.Config{})
 	var mu sync.Mutex
 	var seen []string
 	c.AddHook(processHook(func(next redis.ProcessHook) redis.ProcessHook {
@@ -97,7 +94,7 @@ func TestHooksSeeAllCommands(t *testing.T) {
 			return next(ctx, cmd)
 		}
 	}))
-	for _, m := range []*redlock.Manager{first, manager(t, []redlock.Node{c}, redlock.Config{})} {
+	for _, m := range []*redlock.Manager{first, realManager(t, []redlock.Node{c}, redlock.Config{})} {
 		l := m.NewLock(redistest.Key(t))
 		must.Succeed(t, l.TryLock(context.Background()))
 		mustRelease(t, l) // loads the script
@@ -165,4 +162,43 @@ func TestStopRenewingLeavesOneLeaseToExpire(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestCallsToSilentServersEndOnTime(t *testing.T) {
+	const ot, short = 500 * time.Millisecond, 50 * time.Millisecond
+	type call func(ctx context.Context, m *redlock.Manager, held *redlock.Lock) error
+	tryLock := func(ctx context.Context, m *redlock.Manager, _ *redlock.Lock) error {
+		return m.NewLock("free").TryLock(ctx)
+	}
+	unlock := func(ctx context.Context, _ *redlock.Manager, held *redlock.Lock) error { return held.Unlock(ctx) }
+	verify := func(ctx context.Context, m *redlock.Manager, _ *redlock.Lock) error { return m.Verify(ctx) }
+	for name, c := range map[string]struct {
+		call                  call
+		deadline, least, most time.Duration
+	}{
+		"TryLock":                      {tryLock, time.Hour, ot, 2 * ot},
+		"TryLock with a deadline":      {tryLock, short, short, short},
+		"Unlock":                       {unlock, time.Hour, ot, ot},
+		"Unlock with an ended context": {unlock, 0, ot, ot},
+		"Verify":                       {verify, time.Hour, ot, 3 * time.Second},
+		"Verify with a deadline":       {verify, short, short, short},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, w world) {
+				p := w.instanceWithReadTimeout(t, -1, redlock.Config{OperationTimeout: ot, Attempts: 1})
+				held := p.NewLock("held")
+				must.Succeed(t, held.TryLock(t.Context()))
+				time.Sleep(time.Second)
+				p.each((*bubble.Link).Silence)
+				defer p.each((*bubble.Link).Mend)
+				ctx, cancel := context.WithTimeout(t.Context(), c.deadline)
+				defer cancel()
+				begin := time.Now()
+				err := c.call(ctx, p.Manager, held)
+				if took := time.Since(begin); err == nil || took < c.least || took > c.most {
+					t.Errorf("it returns %v after %v, want an error after %v to %v", err, took, c.least, c.most)
+				}
+			})
+		})
+	}
 }

@@ -330,7 +330,7 @@ func next(t *testing.T, lines <-chan string, with string) string {
 			if strings.Contains(line, with) {
 				return line
 			}
-		case <-time.After(2 * time.Second):
+		case <-time.After(wait.Timeout):
 			t.Fatalf("nothing with %q was executed", with)
 		}
 	}
@@ -362,7 +362,7 @@ func TestBareLeaseHasTheCommandAndValueOfOtherClients(t *testing.T) {
 		}
 		// Another client's lock excludes ours.
 		mustRelease(t, l)
-		s.wantFree(t, key, time.Second)
+		s.wantFree(t, key)
 		for _, srv := range s.servers {
 			must.Succeed(t, srv.Client().SetNX(t.Context(), key, "another client's value", time.Minute).Err())
 		}

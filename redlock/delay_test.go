@@ -168,7 +168,7 @@ func TestRestartFromAnOlderSnapshotDelaysANewcomer(t *testing.T) {
 // As with a virtual machine that is restored: the keys agree with each other, and the replication ID is the same.
 func TestRollbackOnTheSameServerDelaysAWitness(t *testing.T) {
 	s := newSite(t, 1)
-	admin, m := s.servers[0].Client(), s.manager(t, redlock.Config{OperationTimeout: 5 * time.Second})
+	admin, m := s.servers[0].Client(), s.manager(t, redlock.Config{})
 	a, _ := delayed(m)
 	b, _ := delayed(m)
 	must.Succeed(t, a.TryLock(t.Context()))
@@ -206,7 +206,6 @@ func TestHigherCounterBeginsADelayAgainOnlyIfThisServerHadIt(t *testing.T) {
 	wait.For(t, "the late contender has raised the counter", func() bool {
 		return late.TryLock(t.Context()) != nil && s.at(t, 0, "counter") == "2"
 	})
-
 	if now := s.at(t, 0, "k:timer"); now != timer || !strings.HasSuffix(now, "delay server") {
 		t.Errorf("a counter from before the restart has changed the delay from %q to %q", timer, now)
 	}
@@ -246,7 +245,7 @@ func TestUserWithoutTheRecordHasALockDelayFromWhatItSaw(t *testing.T) {
 
 func TestFullServerStillRenewsAndReleases(t *testing.T) {
 	s := newSite(t, 1)
-	a, _ := delayed(s.manager(t, redlock.Config{OperationTimeout: 5 * time.Second}))
+	a, _ := delayed(s.manager(t, redlock.Config{}))
 	must.Succeed(t, a.TryLock(t.Context()))
 	must.Succeed(t, s.servers[0].Client().ConfigSet(t.Context(), "maxmemory", "1").Err())
 	must.Succeed(t, a.Extend(t.Context(), 30*time.Second))

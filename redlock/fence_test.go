@@ -14,6 +14,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -26,7 +27,7 @@ func onBoth(t *testing.T, f func(t *testing.T, c *redis.Client)) {
 
 func TestTokensGrowExactly(t *testing.T) {
 	onBoth(t, func(t *testing.T, c *redis.Client) {
-		m := manager(t, []redlock.Node{c}, redlock.Config{OperationTimeout: 5 * time.Second})
+		m := realManager(t, []redlock.Node{c}, redlock.Config{})
 		for name, start := range map[string]uint64{
 			"none": 0, "small": 41, "2^53-1": 1<<53 - 1, "2^53": 1 << 53, "2^53+1": 1<<53 + 1, "2^62+3": 1<<62 + 3,
 		} {
@@ -65,7 +66,7 @@ func TestTokensGrowExactly(t *testing.T) {
 
 func TestNoTokenFollowsTheHighestOne(t *testing.T) {
 	onBoth(t, func(t *testing.T, c *redis.Client) {
-		m := manager(t, []redlock.Node{c}, redlock.Config{RetryDelay: time.Minute})
+		m := realManager(t, []redlock.Node{c}, redlock.Config{RetryDelay: time.Hour})
 		counter := redistest.Key(t)
 		must.Succeed(t, c.Set(t.Context(), counter, uint64(math.MaxInt64-1), 0).Err())
 		l := m.NewLock(redistest.Key(t), redlock.WithFencingToken(counter))
@@ -80,7 +81,7 @@ func TestNoTokenFollowsTheHighestOne(t *testing.T) {
 
 func TestBadCounterIsRefused(t *testing.T) {
 	onBoth(t, func(t *testing.T, c *redis.Client) {
-		m := manager(t, []redlock.Node{c}, redlock.Config{RetryDelay: time.Minute})
+		m := realManager(t, []redlock.Node{c}, redlock.Config{RetryDelay: time.Hour})
 		for _, bad := range []string{
 			"nonsense", "", "-1", "-9223372036854775808", "1.5", "1e3", "007", " 7", "0x10", "9223372036854775807",
 			"9223372036854775808", "18446744073709551615", "99999999999999999999999999",
@@ -110,12 +111,12 @@ func wantRefused(t *testing.T, c *redis.Client, l *redlock.Lock, counter, value 
 	t.Helper()
 	for name, acquire := range map[string]func(context.Context) error{"TryLock": l.TryLock, "Lock": l.Lock} {
 		begin := time.Now()
-		err := acquire(t.Context())
+		err := acquire(bounded(t))
 		wantIs(t, err, redlock.ErrNotAcquired)
 		if err == nil || !strings.Contains(err.Error(), "BADCOUNTER") || !strings.Contains(err.Error(), counter) {
 			t.Errorf("%s: error is %v", name, err)
 		}
-		if d := time.Since(begin); d > 10*atOnce { // less than a RetryDelay: it cannot get better
+		if d := time.Since(begin); d > wait.Timeout { // less than a RetryDelay: it cannot get better
 			t.Errorf("%s took %v", name, d)
 		}
 	}
@@ -132,7 +133,7 @@ func wantRefused(t *testing.T, c *redis.Client, l *redlock.Lock, counter, value 
 
 func TestFenceFloorIsExceeded(t *testing.T) {
 	onBoth(t, func(t *testing.T, c *redis.Client) {
-		m := manager(t, []redlock.Node{c}, redlock.Config{})
+		m := realManager(t, []redlock.Node{c}, redlock.Config{})
 		counter, floor := redistest.Key(t), uint64(0)
 		l := m.NewLock(redistest.Key(t), redlock.WithFencingToken(counter),
 			redlock.WithFenceFloor(func(context.Context) (uint64, error) { return floor, nil }))
@@ -221,7 +222,7 @@ func TestTokenNeverRepeatsAfterALostReply(t *testing.T) {
 		last = l.FencingToken()
 		_ = l.Unlock(t.Context())
 	}
-	s.wantFree(t, key, time.Second)
+	s.wantFree(t, key)
 }
 
 // One attempt, whose reply is lost. Nobody else holds the lease, and no key is left.
@@ -237,7 +238,7 @@ func TestLostReplyOfTheScriptIsNotContention(t *testing.T) {
 	if strings.Contains(err.Error(), "held by") {
 		t.Errorf("error is %q", err)
 	}
-	s.wantFree(t, key, time.Second)
+	s.wantFree(t, key)
 	must.Succeed(t, l.TryLock(t.Context()))
 	if l.FencingToken() < 3 {
 		t.Errorf("token %d was issued before", l.FencingToken())

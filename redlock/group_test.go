@@ -165,6 +165,6 @@ func TestGroupOnRealServers(t *testing.T) {
 		time.Sleep(10 * time.Millisecond)
 		_, err := a.Announce(t.Context(), "a", time.Millisecond, false)
 		must.Succeed(t, err)
-		wait.Within(t, 5*time.Second, "a member whose TTL has ended is gone", func() bool { return announce(t, b, "b") == "b" })
+		wait.Within(t, membersTTL/2, "a member whose TTL has ended is gone", func() bool { return announce(t, b, "b") == "b" })
 	})
 }

@@ -86,7 +86,7 @@ func testRestartGuard(t *testing.T, opts []redlock.LockOption) {
 	if !holder.Held() {
 		t.Fatalf("after %v the first is not held any more: the test was too slow", time.Since(acquired))
 	}
-	wait.For(t, "what was granted is undone", func() bool { return s.at(t, 1, "k") == "" && s.at(t, 2, "k") == "" })
+	(&site{servers: s.servers[1:]}).wantFree(t, "k") // what they granted is undone
 
 	// and server 1 counts again when the forgotten lease has expired.
 	s.proxies[0].Refuse()
@@ -109,10 +109,9 @@ func TestRestartedNodeMayHaveTheLease(t *testing.T) {
 	wait.For(t, "the lease and its token are there", func() bool {
 		return s.at(t, 1, "fence") == "8" && s.at(t, 1, "k") == s.at(t, 0, "k")
 	})
-
 	must.Succeed(t, l.Extend(t.Context(), ttl)) // no question is asked any more
 	mustRelease(t, l)
-	s.wantFree(t, "k", time.Second)
+	s.wantFree(t, "k")
 }
 
 // With one Redis, the guard delays a lease until forgotten ones have expired. An attempt that fails because of the guard must not
@@ -135,8 +134,7 @@ func TestGuardedLockWaitsForARestartedServer(t *testing.T) {
 		messages := released.Channel()
 
 		l := s.manager(t, redlock.Config{Expiry: ttl, OperationTimeout: ttl, RestartGuard: true}).NewLock("k")
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		defer cancel()
+		ctx := bounded(t)
 		must.Succeed(t, l.Lock(ctx))
 		if d := time.Since(started); d < ttl {
 			t.Errorf("granted after %v", d)
@@ -181,7 +179,7 @@ func TestGuardReadsTheUptimeOfEveryKindOfNode(t *testing.T) {
 		"client":     client,
 		"ring":       ring,
 	} {
-		l := manager(t, []redlock.Node{node}, redlock.Config{Expiry: ttl, RestartGuard: true}).NewLock("k")
+		l := realManager(t, []redlock.Node{node}, redlock.Config{Expiry: ttl, RestartGuard: true}).NewLock("k")
 		if err := l.TryLock(t.Context()); err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
@@ -190,7 +188,7 @@ func TestGuardReadsTheUptimeOfEveryKindOfNode(t *testing.T) {
 	}
 
 	refused := dial(t, srv.Addr(), func(o *redis.Options) { o.Username, o.Password = "elector", "secret" })
-	err := manager(t, []redlock.Node{refused}, redlock.Config{Expiry: ttl, RestartGuard: true, Attempts: 1}).NewLock("k").TryLock(t.Context())
+	err := realManager(t, []redlock.Node{refused}, redlock.Config{Expiry: ttl, RestartGuard: true, Attempts: 1}).NewLock("k").TryLock(t.Context())
 	why := quorumError(t, err).NodeErrors[0]
 	if why == nil || !strings.Contains(why.Error(), "uptime") || !strings.Contains(why.Error(), "RestartGuard") {
 		t.Errorf("a node that may not be asked: %v", err)

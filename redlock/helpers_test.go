@@ -1,6 +1,7 @@
 package redlock_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,6 +75,20 @@ func (w world) instance(t *testing.T, cfg redlock.Config, wrap ...func(*redis.Cl
 	return p
 }
 
+// instanceWithReadTimeout returns an instance whose clients have this timeout.
+func (w world) instanceWithReadTimeout(t *testing.T, timeout time.Duration, cfg redlock.Config) *instance {
+	t.Helper()
+	p := new(instance)
+	var nodes []redlock.Node
+	for _, s := range w {
+		link := bubble.NewLink(s)
+		p.links = append(p.links, link)
+		nodes = append(nodes, link.Client(t, withReadTimeout(timeout)))
+	}
+	p.Manager = manager(t, nodes, cfg)
+	return p
+}
+
 // each applies f to all links.
 func (p *instance) each(f func(*bubble.Link)) {
 	for _, l := range p.links {
@@ -119,6 +134,13 @@ func manager(t testing.TB, nodes []redlock.Node, cfg redlock.Config) *redlock.Ma
 	return m
 }
 
+// realManager returns a Manager for real servers, whose default OperationTimeout allows for a busy machine.
+func realManager(t testing.TB, nodes []redlock.Node, cfg redlock.Config) *redlock.Manager {
+	t.Helper()
+	cfg.OperationTimeout = cmp.Or(cfg.OperationTimeout, redistest.OperationTimeout)
+	return manager(t, nodes, cfg)
+}
+
 // site is a set of real servers, each behind a proxy.
 type site struct {
 	servers []*redistest.Server
@@ -154,7 +176,7 @@ func (s *site) clients(t testing.TB, change ...func(*redis.Options)) []redlock.N
 
 func dial(t testing.TB, addr string, change ...func(*redis.Options)) *redis.Client {
 	t.Helper()
-	o := &redis.Options{Addr: addr, ReadTimeout: time.Second}
+	o := &redis.Options{Addr: addr, ReadTimeout: redistest.OperationTimeout}
 	for _, f := range change {
 		f(o)
 	}
@@ -167,7 +189,7 @@ func dial(t testing.TB, addr string, change ...func(*redis.Options)) *redis.Clie
 // manager returns a Manager that reaches the servers through the proxies.
 func (s *site) manager(t testing.TB, cfg redlock.Config, change ...func(*redis.Options)) *redlock.Manager {
 	t.Helper()
-	return manager(t, s.clients(t, change...), cfg)
+	return realManager(t, s.clients(t, change...), cfg)
 }
 
 // at returns the value of key on server i, or "".
@@ -197,21 +219,21 @@ func (s *site) wantCuts(t testing.TB) {
 	})
 }
 
-// wantFree fails the test unless key disappears from all servers within the given time, and stays away.
-func (s *site) wantFree(t testing.TB, key string, within time.Duration) {
+// wantFree fails the test unless key is deleted on all servers, and stays away. It extends a key that it finds, so that an expiry
+// cannot pass for a deletion.
+func (s *site) wantFree(t testing.TB, key string) {
 	t.Helper()
-	const awhile = 50 * time.Millisecond
-	seen := time.Now() // the last time that there was something
-	for begin := seen; time.Since(seen) < awhile; time.Sleep(2 * time.Millisecond) {
-		for i := range s.servers {
-			if asked, v := time.Now(), s.at(t, i, key); v != "" {
-				seen = time.Now()
-				if asked.Sub(begin) > within {
-					t.Fatalf("after %v there is something at %q on server %d: %q", within, key, i, v)
-				}
+	lastSeen := time.Now()
+	wait.For(t, key+" is deleted on every server", func() bool {
+		for _, srv := range s.servers {
+			exists, err := srv.Client().Expire(t.Context(), key, time.Hour).Result()
+			must.Succeed(t, err)
+			if exists {
+				lastSeen = time.Now()
 			}
 		}
-	}
+		return time.Since(lastSeen) > 50*time.Millisecond
+	})
 }
 
 // mustRelease releases a lease, and fails the test unless a majority has confirmed. On a busy machine another node may answer
@@ -234,6 +256,13 @@ func mustReleaseUnder(ctx context.Context, t testing.TB, l *redlock.Lock) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// bounded returns a context that ends after wait.Timeout.
+func bounded(t testing.TB) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
+	t.Cleanup(cancel)
+	return ctx
 }
 
 // wantIs fails the test unless err is want.

@@ -62,7 +62,7 @@ func TestFailoverIsNoticedWhereScriptsMayNotCallInfo(t *testing.T) {
 						(*f)()
 					}
 				}})
-				l, _ := delayed(manager(t, []redlock.Node{client}, redlock.Config{OperationTimeout: 5 * time.Second}))
+				l, _ := delayed(realManager(t, []redlock.Node{client}, redlock.Config{}))
 				return l
 			}
 			follow(t, s[1], s[0])
@@ -74,7 +74,6 @@ func TestFailoverIsNoticedWhereScriptsMayNotCallInfo(t *testing.T) {
 			wait.For(t, "the replica has the second release", func() bool {
 				return strings.HasPrefix(s[1].Client().Get(t.Context(), "k:term").Val(), "closed:2:")
 			})
-
 			promote := func() { _ = s[1].Client().ReplicaOf(context.Background(), "NO", "ONE") }
 			newcomer := contender(s[1])
 			if when == "before the acquisition" {
@@ -97,7 +96,7 @@ func TestFailoverIsNoticedWhereScriptsMayNotCallInfo(t *testing.T) {
 func TestFirstReplicaIsNoLossOfData(t *testing.T) {
 	t.Parallel()
 	s := redistest.StartN(t, 2, redistest.WithArgs("--repl-diskless-sync-delay", "0"))
-	l, _ := delayed(manager(t, []redlock.Node{dial(t, s[0].Addr())}, redlock.Config{OperationTimeout: 5 * time.Second}))
+	l, _ := delayed(realManager(t, []redlock.Node{dial(t, s[0].Addr())}, redlock.Config{}))
 	must.Succeed(t, l.TryLock(t.Context()))
 	must.Succeed(t, l.Unlock(t.Context()))
 	follow(t, s[1], s[0])
@@ -108,7 +107,6 @@ func TestFirstReplicaIsNoLossOfData(t *testing.T) {
 	wait.For(t, "the replica has the release", func() bool {
 		return strings.HasPrefix(s[1].Client().Get(t.Context(), "k:term").Val(), "closed:2:")
 	})
-
 	must.Succeed(t, s[1].Client().ReplicaOf(t.Context(), "NO", "ONE").Err())
 	follow(t, s[0], s[1])
 	must.Succeed(t, s[0].Client().ReplicaOf(t.Context(), "NO", "ONE").Err())
@@ -136,7 +134,7 @@ func TestRedisWithoutPersistenceIsLoggedOnce(t *testing.T) {
 				}
 			}, funcr.Options{})
 			cfg := redlock.Config{Volatile: c.volatile, Logger: log, OperationTimeout: 5 * time.Second}
-			m := manager(t, []redlock.Node{dial(t, redistest.Start(t, c.options...).Addr())}, cfg)
+			m := realManager(t, []redlock.Node{dial(t, redistest.Start(t, c.options...).Addr())}, cfg)
 			for range 3 {
 				_, witness := delayed(m)
 				_, _, err := witness.Holder(t.Context(), time.Second)

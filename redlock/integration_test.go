@@ -91,8 +91,7 @@ func TestIntegrationRedlock(t *testing.T) {
 // contend lets ten locks count to fifty in Redis, with a read and a write that only the lease protects.
 func contend(t *testing.T, m *redlock.Manager, key string, rdb *redis.Client) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
+	ctx := bounded(t)
 	count, done := key+"-count", make(chan error, 10)
 	defer rdb.Del(context.Background(), count)
 	for range cap(done) {

@@ -94,7 +94,7 @@ func TestSubscriptionIsBackAsSoonAsTheNodeAnswers(t *testing.T) {
 // A SUBSCRIBE that is refused because a script is running is sent again.
 func TestSubscribeToABusyServer(t *testing.T) {
 	s := redistest.Start(t, redistest.WithArgs("--busy-reply-threshold", "1"))
-	m := manager(t, connect(t, s), redlock.Config{})
+	m := realManager(t, connect(t, s), redlock.Config{})
 	another := m.Watch("another") // the connection is there
 	defer another.Close()
 	admin := s.Client()
@@ -154,7 +154,7 @@ func TestSubscriptionOfAnIdleManagerFollowsTheSentinels(t *testing.T) {
 	d := redistest.StartSentinel(t)
 	c := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: d.Name(), SentinelAddrs: d.Addrs()})
 	t.Cleanup(func() { _ = c.Close() })
-	m := manager(t, []redlock.Node{c}, redlock.Config{})
+	m := realManager(t, []redlock.Node{c}, redlock.Config{})
 	l := m.NewLock("k")
 	must.Succeed(t, l.TryLock(t.Context()))
 	mustRelease(t, l) // the end of a lease would send a command

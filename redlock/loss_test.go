@@ -74,7 +74,7 @@ func TestEveryCallThatFindsTheLeaseGoneEndsIt(t *testing.T) {
 func TestAnotherKeyOfTheWrongTypeIsNoLoss(t *testing.T) {
 	s := newSite(t, 1)
 	admin := s.servers[0].Client()
-	l := s.manager(t, redlock.Config{OperationTimeout: 5 * time.Second}).NewLock("k", redlock.WithQuorumFencing("counter"))
+	l := s.manager(t, redlock.Config{}).NewLock("k", redlock.WithQuorumFencing("counter"))
 	must.Succeed(t, l.TryLock(t.Context()))
 	for name, key := range map[string]string{"Store": "value", "Supersede": "counter"} {
 		must.Succeed(t, admin.Del(t.Context(), key).Err())

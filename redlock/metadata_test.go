@@ -55,7 +55,7 @@ func TestSetMetadataKeepsTheRestOfTheLease(t *testing.T) {
 				}
 			}
 			mustRelease(t, l)
-			s.wantFree(t, l.Key(), 2*time.Second)
+			s.wantFree(t, l.Key())
 		}
 	})
 }

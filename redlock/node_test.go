@@ -67,7 +67,7 @@ func TestEveryKindOfNode(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			srv := startFor(t, kind)
 			proxy := redistest.NewProxy(t, srv.Addr())
-			m := manager(t, []redlock.Node{node(t, srv, proxy.Addr())}, redlock.Config{RetryDelay: 20 * time.Millisecond})
+			m := realManager(t, []redlock.Node{node(t, srv, proxy.Addr())}, redlock.Config{RetryDelay: 20 * time.Millisecond})
 			t.Run("a lease lives", func(t *testing.T) { testLifeOfALease(t, m) })
 			t.Run("a lost reply is no contention", func(t *testing.T) { lostReplyIsNoContention(t, m, srv, proxy) })
 		})
@@ -113,7 +113,7 @@ func lostReplyIsNoContention(t *testing.T, m *redlock.Manager, srv *redistest.Se
 		if err == nil {
 			mustRelease(t, l)
 		}
-		wait.For(t, "the key is gone", func() bool { return srv.Client().Exists(t.Context(), key).Val() == 0 })
+		(&site{servers: []*redistest.Server{srv}}).wantFree(t, key)
 	}
 }
 
@@ -121,20 +121,20 @@ func lostReplyIsNoContention(t *testing.T, m *redlock.Manager, srv *redistest.Se
 func TestKeysInTwoSlotsAreAnErrorAtOnce(t *testing.T) {
 	t.Parallel()
 	srv := startFor(t, "cluster")
-	m := manager(t, []redlock.Node{cluster(t, srv, srv.Addr())}, redlock.Config{RetryDelay: time.Minute})
+	m := realManager(t, []redlock.Node{cluster(t, srv, srv.Addr())}, redlock.Config{RetryDelay: time.Hour})
 	begin := time.Now()
-	err := m.NewLock("{a}", redlock.WithFencingToken("{b}")).TryLock(t.Context())
+	err := m.NewLock("{a}", redlock.WithFencingToken("{b}")).TryLock(bounded(t))
 	if err == nil || !strings.Contains(err.Error(), "CROSSSLOT") {
 		t.Errorf("error is %v", err)
 	}
-	if d := time.Since(begin); d > 10*atOnce {
+	if d := time.Since(begin); d > wait.Timeout {
 		t.Errorf("it took %v to say so", d)
 	}
 }
 
 func TestKeyOfAnotherTypeIsNamedAndLeftAlone(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
-		m := s.manager(t, redlock.Config{RetryDelay: time.Minute})
+		m := s.manager(t, redlock.Config{RetryDelay: time.Hour})
 		for i, opts := range [][]redlock.LockOption{{}, {redlock.WithMetadata("m")}} {
 			// Given lists at the lease's key,
 			key := fmt.Sprint(redistest.Key(t), i)
@@ -145,10 +145,10 @@ func TestKeyOfAnotherTypeIsNamedAndLeftAlone(t *testing.T) {
 			for name, acquire := range map[string]func(context.Context) error{"TryLock": l.TryLock, "Lock": l.Lock} {
 				// when it is acquired,
 				begin := time.Now()
-				err := acquire(t.Context())
+				err := acquire(bounded(t))
 				// then the error names the problem at once,
 				wantIs(t, err, redlock.ErrNotAcquired)
-				if !strings.Contains(err.Error(), "WRONGTYPE") || time.Since(begin) > 10*atOnce {
+				if !strings.Contains(err.Error(), "WRONGTYPE") || time.Since(begin) > wait.Timeout {
 					t.Errorf("%s: after %v, error %v", name, time.Since(begin), err)
 				}
 			}

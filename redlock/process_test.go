@@ -121,10 +121,9 @@ func TestPausedProcessLearnsOfTheLossFromItsFirstCall(t *testing.T) {
 	}
 	// when it is paused for two TTLs, in which another client acquires and writes,
 	must.Succeed(t, child.Process.Signal(syscall.SIGSTOP))
-	l := manager(t, []redlock.Node{srv}, redlock.Config{}).NewLock(key, redlock.WithFencingToken(counter))
+	l := realManager(t, []redlock.Node{srv}, redlock.Config{}).NewLock(key, redlock.WithFencingToken(counter))
 	begin := time.Now()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-	defer cancel()
+	ctx := bounded(t)
 	must.Succeed(t, l.Lock(ctx))
 	if !write(srv, resource, l.FencingToken(), "parent") || l.FencingToken() <= old {
 		t.Fatalf("the successor's write, under token %d, is refused", l.FencingToken())

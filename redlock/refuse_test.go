@@ -12,18 +12,21 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
+// slowRetries makes a call that retries, or waits for an expiry, take longer than wait.Timeout.
+var slowRetries = redlock.Config{RetryDelay: time.Hour, Expiry: time.Hour}
+
 // wantReportedAtOnce fails the test unless Lock and TryLock return at once, with all words in the error, and leave no key.
+// m must have the configuration slowRetries.
 func wantReportedAtOnce(t *testing.T, m *redlock.Manager, words []string, opts ...redlock.LockOption) {
 	t.Helper()
 	for name, acquire := range map[string]func(*redlock.Lock, context.Context) error{"TryLock": (*redlock.Lock).TryLock, "Lock": (*redlock.Lock).Lock} {
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		begin := time.Now()
-		err := acquire(m.NewLock("k", opts...), ctx)
-		cancel()
-		if d := time.Since(begin); d > 2*time.Second {
+		err := acquire(m.NewLock("k", opts...), bounded(t))
+		if d := time.Since(begin); d > wait.Timeout {
 			t.Errorf("%s took %v", name, d)
 		}
 		for _, w := range words {
@@ -38,7 +41,7 @@ func TestClosedClientIsReportedAtOnce(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		t.Run(modeOf(n), func(t *testing.T) {
 			nodes := connect(t, redistest.StartN(t, n)...)
-			m := manager(t, nodes, redlock.Config{})
+			m := realManager(t, nodes, slowRetries)
 			for _, node := range nodes {
 				must.Succeed(t, node.(*redis.Client).Close())
 			}
@@ -57,7 +60,7 @@ func TestForbiddenScriptsAreReportedAtOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := redistest.Start(t, redistest.WithAOF(), redistest.WithArgs(c.args...))
-			m := manager(t, connect(t, s), redlock.Config{})
+			m := realManager(t, connect(t, s), slowRetries)
 			wantReportedAtOnce(t, m, append(c.words, "scripts, which renew and release leases"))
 			if n := s.Client().Exists(t.Context(), "k").Val(); n != 0 {
 				t.Error("a lease is there that can be neither renewed nor released")
@@ -72,14 +75,14 @@ func TestPlainClientOfAClusterIsReportedAtOnce(t *testing.T) {
 	t.Parallel()
 	members := newCluster(t, 3)
 	for _, s := range members {
-		m := manager(t, connect(t, s), redlock.Config{})
+		m := realManager(t, connect(t, s), slowRetries)
 		if l := m.NewLock("k"); l.TryLock(t.Context()) == nil {
 			mustRelease(t, l)
 			continue // it has the slot
 		}
 		wantReportedAtOnce(t, m, []string{"MOVED", "redis.NewClusterClient"})
 		wantReportedAtOnce(t, m, []string{"MOVED", "redis.NewClusterClient"}, redlock.WithFencingToken("f{k}"))
-		guarded := manager(t, connect(t, s), redlock.Config{RestartGuard: true}) // persistence is another matter
+		guarded := realManager(t, connect(t, s), redlock.Config{RestartGuard: true}) // persistence is another matter
 		wantFaults(t, guarded.Verify(t.Context()), []string{"node of a Redis Cluster", "redis.NewClusterClient"})
 	}
 }
@@ -96,7 +99,7 @@ func TestRefusedPassword(t *testing.T) {
 	c := redis.NewClient(&redis.Options{Addr: s.Addr(), Username: "u", Password: "new"})
 	t.Cleanup(func() { _ = c.Close() })
 	const expiry = 2 * time.Second
-	m := manager(t, []redlock.Node{c}, redlock.Config{Expiry: expiry})
+	m := realManager(t, []redlock.Node{c}, redlock.Config{Expiry: expiry})
 
 	begin := time.Now()
 	err := m.NewLock("k").Lock(t.Context())
@@ -164,7 +167,7 @@ func TestRetryDelayNearTheMaximum(t *testing.T) {
 }
 
 func TestRenewingTooOftenIsRefused(t *testing.T) {
-	m := manager(t, []redlock.Node{dial(t, redistest.Start(t).Addr())}, redlock.Config{})
+	m := realManager(t, []redlock.Node{dial(t, redistest.Start(t).Addr())}, redlock.Config{})
 	err := m.NewLock("k", redlock.WithAutoRenew(1)).TryLock(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "WithAutoRenew") || !strings.Contains(err.Error(), "1ns") {
 		t.Errorf("error is %v", err)

@@ -73,7 +73,7 @@ func TestRequestReachesAFencedLeaseOnRealServers(t *testing.T) {
 		must.Succeed(t, l.Extend(t.Context(), 20*time.Second))
 		wait.For(t, "the holder knows of the request", func() bool { return isReleaseRequested(l) })
 		mustRelease(t, l)
-		s.wantFree(t, l.Key(), 2*time.Second)
+		s.wantFree(t, l.Key())
 	})
 }
 

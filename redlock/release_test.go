@@ -25,7 +25,7 @@ func TestReleaseWithAnEndedContextReleases(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		mustReleaseUnder(ctx, t, l)
-		s.wantFree(t, l.Key(), time.Second)
+		s.wantFree(t, l.Key())
 		if l.Held() || isLost(l) {
 			t.Error("after a clean release the lease is held, or lost")
 		}
@@ -42,11 +42,7 @@ func TestReleaseWithAnEndedContextHasATimeout(t *testing.T) {
 		for _, p := range s.proxies {
 			p.Hold(redistest.Both)
 		}
-		begin := time.Now()
 		err := l.Unlock(ctx)
-		if d := time.Since(begin); d > ot+atOnce {
-			t.Errorf("Unlock took %v", d)
-		}
 		wantIs(t, err, redlock.ErrLockLost) // nobody confirmed that it was still there
 		if l.Held() {
 			t.Error("it is still held")
@@ -54,7 +50,7 @@ func TestReleaseWithAnEndedContextHasATimeout(t *testing.T) {
 		for _, p := range s.proxies {
 			p.Release(redistest.Both)
 		}
-		s.wantFree(t, l.Key(), 5*time.Second)
+		s.wantFree(t, l.Key())
 	})
 }
 
@@ -69,12 +65,8 @@ func TestReleaseWithOneNodeDown(t *testing.T) {
 			s.awaitOnAll(t, l.Key()) // TryLock waits only for a majority
 			fault(s.servers[1])
 			// when it is released,
-			begin := time.Now()
 			err := l.Unlock(t.Context())
 			// then the error names that server and is not a loss, and the others are free.
-			if d := time.Since(begin); d > ot+atOnce {
-				t.Errorf("Unlock took %v", d)
-			}
 			q := quorumError(t, err)
 			if errors.Is(err, redlock.ErrLockLost) || len(q.NodeErrors) != 1 || q.NodeErrors[1] == nil || q.Succeeded != 2 || q.Required != 2 {
 				t.Errorf("error is %v", err)
@@ -85,7 +77,7 @@ func TestReleaseWithOneNodeDown(t *testing.T) {
 			wantIs(t, l.Unlock(t.Context()), redlock.ErrNotHeld)
 			if name == "stopped" { // and when it continues, the key is deleted there too
 				s.servers[1].Continue()
-				s.wantFree(t, l.Key(), 3*ot)
+				s.wantFree(t, l.Key())
 			}
 		})
 	}
@@ -104,7 +96,7 @@ func TestReleaseOfALeaseThatTheMajorityLost(t *testing.T) {
 		if q := quorumError(t, err); len(q.NodeErrors) != 0 || q.Succeeded != len(s.servers)/2 || q.Operation != "release" {
 			t.Errorf("error is %v", err)
 		}
-		s.wantFree(t, l.Key(), time.Second) // the minority as well
+		s.wantFree(t, l.Key()) // the minority as well
 		wantIs(t, l.Unlock(t.Context()), redlock.ErrNotHeld)
 	})
 }
@@ -112,8 +104,7 @@ func TestReleaseOfALeaseThatTheMajorityLost(t *testing.T) {
 // The reply to the release is lost. A repetition by the client would report that the key is gone.
 func TestLostReplyOfTheReleaseIsNoLoss(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
-		cfg := redlock.Config{OperationTimeout: 5 * time.Second} // the cut must end the release, also on a busy machine
-		l := s.manager(t, cfg, func(o *redis.Options) { o.MaxRetries = 3 }).NewLock(redistest.Key(t))
+		l := s.manager(t, redlock.Config{}, func(o *redis.Options) { o.MaxRetries = 3 }).NewLock(redistest.Key(t))
 		for _, part := range []string{"string.sub(held", ":released"} { // the text of the script, and, when it is known, its arguments
 			must.Succeed(t, l.TryLock(t.Context()))
 			for _, p := range s.proxies {
@@ -121,7 +112,7 @@ func TestLostReplyOfTheReleaseIsNoLoss(t *testing.T) {
 			}
 			wantIs(t, l.Unlock(t.Context()), redlock.ErrInconclusive)
 			s.wantCuts(t)
-			s.wantFree(t, l.Key(), time.Second)
+			s.wantFree(t, l.Key())
 		}
 	})
 }

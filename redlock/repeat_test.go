@@ -53,7 +53,7 @@ func TestRepeatedSetIsNotContention(t *testing.T) {
 	if err := m.NewLock("k").TryLock(t.Context()); quorumError(t, err).Contended() {
 		t.Errorf("the error is %v", err)
 	}
-	s.wantFree(t, "k", time.Second)
+	s.wantFree(t, "k")
 }
 
 func TestRepeatedReleaseIsNoLoss(t *testing.T) {
@@ -65,7 +65,7 @@ func TestRepeatedReleaseIsNoLoss(t *testing.T) {
 	if err := l.Unlock(t.Context()); !errors.Is(err, redlock.ErrInconclusive) || errors.Is(err, redlock.ErrLockLost) {
 		t.Errorf("the error is %v", err)
 	}
-	s.wantFree(t, "k", time.Second)
+	s.wantFree(t, "k")
 }
 
 // The first copy may still be on its way, and create the key after the release.
@@ -78,7 +78,7 @@ func TestLateCopyOfARepeatedSetIsUndone(t *testing.T) {
 	value := s.at(t, 0, "k")
 	mustRelease(t, l)
 	must.Succeed(t, admin.Set(t.Context(), "k", value, time.Minute).Err())
-	s.wantFree(t, "k", 20*time.Second)
+	s.wantFree(t, "k")
 }
 
 // The first copy may have ended the term, and the delay may be for the next one.

@@ -1,7 +1,6 @@
 package redlock_test
 
 import (
-	"context"
 	"net"
 	"strings"
 	"testing"
@@ -30,10 +29,9 @@ func TestNewPrimaryHoldsOffFromItsFirstConfirmedWrite(t *testing.T) {
 	follow(t, s[1], s[0])
 	follow(t, s[2], s[0])
 	cfg := redlock.Config{ReplicaAcks: 1, Expiry: 4 * time.Second, OperationTimeout: time.Second}
-	a, _ := delayed(manager(t, []redlock.Node{dial(t, s[0].Addr())}, cfg), redlock.WithAutoRenew(200*time.Millisecond))
-	b, _ := delayed(manager(t, []redlock.Node{dial(t, s[1].Addr())}, cfg))
-	ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
-	defer cancel()
+	a, _ := delayed(realManager(t, []redlock.Node{dial(t, s[0].Addr())}, cfg), redlock.WithAutoRenew(200*time.Millisecond))
+	b, _ := delayed(realManager(t, []redlock.Node{dial(t, s[1].Addr())}, cfg))
+	ctx := bounded(t)
 	must.Succeed(t, a.Lock(ctx))
 	must.Succeed(t, s[1].Client().ReplicaOf(ctx, "NO", "ONE").Err())
 	acquired := make(chan error, 1)
@@ -51,7 +49,7 @@ func TestReplicaAcksNeverFallsBackInSilence(t *testing.T) {
 	cfg := redlock.Config{ReplicaAcks: 1, Attempts: 1, OperationTimeout: 2 * time.Second}
 	for want, args := range map[string][]string{"0 replicas confirmed": nil, "WAIT, which Config.ReplicaAcks needs": {"--rename-command", "WAIT", "other"}} {
 		client := dial(t, redistest.Start(t, redistest.WithArgs(args...)).Addr(), withReadTimeout(5*time.Second))
-		q := quorumError(t, manager(t, []redlock.Node{client}, cfg).NewLock("k").TryLock(t.Context()))
+		q := quorumError(t, realManager(t, []redlock.Node{client}, cfg).NewLock("k").TryLock(t.Context()))
 		if q.Contended() || !strings.Contains(q.Error(), want) || client.Exists(t.Context(), "k").Val() != 0 {
 			t.Errorf("the error is %v, want %q and no key", q, want)
 		}

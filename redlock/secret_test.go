@@ -87,8 +87,8 @@ func TestTokensAreInNoErrorAndNoLog(t *testing.T) {
 			for _, n := range nodes {
 				n.(*redis.Client).AddHook(e)
 			}
-			exerciseFailures(t, s, e, manager(t, nodes, cfg))
-			exerciseFailures(t, s, e, manager(t, nodes[:1], cfg), redlock.WithFencingToken("f"))
+			exerciseFailures(t, s, e, realManager(t, nodes, cfg))
+			exerciseFailures(t, s, e, realManager(t, nodes[:1], cfg), redlock.WithFencingToken("f"))
 			e.mu.Lock() // something may still be settled
 			defer e.mu.Unlock()
 			if len(e.tokens) == 0 || len(e.texts) < 10 {
@@ -148,7 +148,7 @@ func exerciseFailures(t *testing.T, s *site, e *leakDetector, m *redlock.Manager
 // The key of another lease is given as the counter by mistake.
 func TestTokenOfALeaseIsNotQuotedAsACounter(t *testing.T) {
 	onBoth(t, func(t *testing.T, c *redis.Client) {
-		m := manager(t, []redlock.Node{c}, redlock.Config{})
+		m := realManager(t, []redlock.Node{c}, redlock.Config{})
 		other := m.NewLock(redistest.Key(t))
 		must.Succeed(t, other.TryLock(t.Context()))
 		token := c.Get(t.Context(), other.Key()).Val()

@@ -67,7 +67,7 @@ func TestRepeatedAgreementIsTheSame(t *testing.T) {
 		nodes[i] = struct{ redlock.Node }{nodes[i]}
 	}
 	counter := redistest.Key(t)
-	m, last := manager(t, nodes, redlock.Config{Attempts: 1, OperationTimeout: 5 * time.Second}), uint64(0)
+	m, last := realManager(t, nodes, redlock.Config{Attempts: 1}), uint64(0)
 	for i := range 6 {
 		// A new key: the slowest node may get its repetition after the release, and would refuse the next lease until it is settled.
 		l := m.NewLock(redistest.Key(t), redlock.WithQuorumFencing(counter),
@@ -88,6 +88,6 @@ func TestRepeatedAgreementIsTheSame(t *testing.T) {
 		}
 		s.wantCuts(t)
 		mustRelease(t, l)
-		s.wantFree(t, l.Key(), 2*time.Second)
+		s.wantFree(t, l.Key())
 	}
 }

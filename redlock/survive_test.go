@@ -12,7 +12,7 @@ import (
 
 func TestFlushedScriptsAreLoadedAgain(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
-		m := s.manager(t, redlock.Config{Expiry: 20 * time.Second, OperationTimeout: time.Second})
+		m := s.manager(t, redlock.Config{Expiry: 20 * time.Second})
 		l := m.NewLock(redistest.Key(t), redlock.WithAutoRenew(20*time.Millisecond), redlock.WithMetadata("m"))
 		flush := func() {
 			for _, srv := range s.servers {
@@ -56,7 +56,7 @@ func TestNodeThatRestartsEmptyGetsTheLeaseBack(t *testing.T) {
 		t.Error("the lease is lost")
 	}
 	mustRelease(t, l)
-	s.wantFree(t, l.Key(), time.Second)
+	s.wantFree(t, l.Key())
 }
 
 func TestMajorityThatRestartsEmptyIsALoss(t *testing.T) {
@@ -72,7 +72,7 @@ func TestMajorityThatRestartsEmptyIsALoss(t *testing.T) {
 		}
 		select {
 		case <-l.Lost():
-			s.wantFree(t, l.Key(), time.Second) // nothing is created again, and the minority is undone
+			s.wantFree(t, l.Key()) // nothing is created again, and the minority is undone
 		case <-time.After(2 * time.Second):
 			if len(majority) == 1 {
 				t.Fatal("the loss is not reported")
@@ -103,6 +103,6 @@ func TestPausedServerDoesNotLoseTheLease(t *testing.T) {
 			t.Fatal("the lease is lost")
 		}
 		mustRelease(t, l)
-		s.wantFree(t, l.Key(), time.Second)
+		s.wantFree(t, l.Key())
 	})
 }

@@ -91,7 +91,7 @@ func TestLostReplyAfterContentionIsNotContention(t *testing.T) {
 	const ot = 500 * time.Millisecond
 	s := newSite(t, 1)
 	node := struct{ redlock.Node }{s.clients(t, func(o *redis.Options) { o.MaxRetries = 3 })[0]}
-	m := manager(t, []redlock.Node{node}, redlock.Config{Attempts: 1, OperationTimeout: ot})
+	m := realManager(t, []redlock.Node{node}, redlock.Config{Attempts: 1, OperationTimeout: ot})
 	key := redistest.Key(t)
 	holder, l := m.NewLock(key), m.NewLock(key)
 	must.Succeed(t, holder.TryLock(t.Context()))
@@ -108,7 +108,7 @@ func TestLostReplyAfterContentionIsNotContention(t *testing.T) {
 		t.Errorf("error is %v, but the lease was free", err)
 	}
 	time.Sleep(3 * ot)
-	s.wantFree(t, key, atOnce)
+	s.wantFree(t, key)
 }
 
 // A key that an earlier attempt may have left, and that is still being undone, is distinguished from another client's lease.
@@ -198,15 +198,15 @@ func TestReleaseByAUserWithoutChannels(t *testing.T) {
 		for _, srv := range s.servers {
 			nodes = append(nodes, dial(t, srv.Addr(), asUser("quiet", "secret")))
 		}
-		l := manager(t, nodes, redlock.Config{}).NewLock(redistest.Key(t))
+		l := realManager(t, nodes, redlock.Config{}).NewLock(redistest.Key(t))
 		must.Succeed(t, l.TryLock(t.Context()))
 		mustRelease(t, l)
-		s.wantFree(t, l.Key(), time.Second) // the script is known by now
+		s.wantFree(t, l.Key()) // the script is known by now
 		before := calls(t, s.servers[0], "evalsha")
 		must.Succeed(t, l.TryLock(t.Context()))
 		s.awaitOnAll(t, l.Key()) // a release that overtakes the SET is repeated
 		mustRelease(t, l)
-		s.wantFree(t, l.Key(), time.Second)
+		s.wantFree(t, l.Key())
 		if n := calls(t, s.servers[0], "evalsha") - before; n != 1 {
 			t.Errorf("the release took %d commands", n)
 		}

@@ -67,19 +67,14 @@ func TestWaiterIsWokenByTheRelease(t *testing.T) {
 func TestWaiterIsWokenByAReleaseOnRealServers(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
 		key := redistest.Key(t)
-		holder, waiter := s.manager(t, redlock.Config{}).NewLock(key), s.manager(t, redlock.Config{}).NewLock(key)
-		best := time.Hour
+		holder, waiter := s.manager(t, redlock.Config{Expiry: time.Hour}).NewLock(key), s.manager(t, redlock.Config{Expiry: time.Hour}).NewLock(key)
 		for range 5 {
 			must.Succeed(t, holder.TryLock(t.Context()))
 			got := startWaiter(t, waiter)
 			time.Sleep(50 * time.Millisecond)
-			released := time.Now()
 			mustRelease(t, holder)
-			best = min(best, awaitAcquired(t, got, 5*time.Second).Sub(released))
+			awaitAcquired(t, got, wait.Timeout)
 			mustRelease(t, waiter)
-		}
-		if best > 100*time.Millisecond { // others may keep the machine busy once, but not five times
-			t.Errorf("acquired %v after the release at best", best)
 		}
 	})
 }
@@ -230,7 +225,7 @@ func TestCancelledWaiterLeavesNoSubscription(t *testing.T) {
 func TestWaiterSurvivesTheLossOfItsSubscription(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
 		key := redistest.Key(t)
-		holder, waiter := s.manager(t, redlock.Config{}).NewLock(key), s.manager(t, redlock.Config{}).NewLock(key)
+		holder, waiter := s.manager(t, redlock.Config{Expiry: time.Hour}).NewLock(key), s.manager(t, redlock.Config{Expiry: time.Hour}).NewLock(key)
 		must.Succeed(t, holder.TryLock(t.Context()))
 		got := startWaiter(t, waiter)
 		for _, srv := range s.servers {
@@ -240,7 +235,7 @@ func TestWaiterSurvivesTheLossOfItsSubscription(t *testing.T) {
 			must.Succeed(t, srv.Client().Do(t.Context(), "CLIENT", "KILL", "TYPE", "pubsub").Err())
 		}
 		mustRelease(t, holder)
-		awaitAcquired(t, got, 10*time.Second)
+		awaitAcquired(t, got, wait.Timeout)
 	})
 }
 

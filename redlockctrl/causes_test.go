@@ -14,6 +14,7 @@ import (
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -25,7 +26,7 @@ func TestManagerEndsWithTheCausesAndReasonsOfAnElection(t *testing.T) {
 			s := redistest.Start(t)
 			var sick atomic.Bool
 			c := Config{Durable: true, Redis: connect.Config{Addresses: []string{s.Addr()}}, FailureThreshold: 1, StopTimeout: time.Minute}
-			c.Redis.Manager.OperationTimeout = 5 * time.Second
+			c.Redis.Manager.OperationTimeout = redistest.OperationTimeout
 			c.HealthCheck = func(context.Context) error {
 				if sick.Load() {
 					return errors.New("no database")
@@ -55,7 +56,7 @@ func TestManagerEndsWithTheCausesAndReasonsOfAnElection(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 			defer cancel()
 			if err := mgr.Start(ctx); !errors.Is(err, want) || errors.Is(err, election.ErrSteppedDown) == (want == election.ErrLost) {
 				t.Errorf("Start returns %v, want %v", err, want)

@@ -30,7 +30,7 @@ func TestTermOfACrashedLeaderIsEndedUnlessTheFlagTurnsThatOff(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%q", args), func(t *testing.T) {
 			s, o := redistest.Start(t), options()
-			m, err := redlock.NewSingle(s.Client(), redlock.Config{OperationTimeout: 5 * time.Second})
+			m, err := redlock.NewSingle(s.Client(), redlock.Config{OperationTimeout: redistest.OperationTimeout})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -96,7 +96,7 @@ func startLabelled(t *testing.T, redis *redistest.Server) (r replica, pods *podS
 	api := httptest.NewServer(pods)
 	t.Cleanup(api.Close)
 	c, o := Config{Label: "leader-of", Name: "eu", Durable: true, Redis: connect.Config{Addresses: []string{redis.Addr()}}}, options()
-	c.Redis.Manager.OperationTimeout = 5 * time.Second
+	c.Redis.Manager.OperationTimeout = redistest.OperationTimeout
 	o.LeaderElectionReleaseOnCancel, o.RetryPeriod = true, ptr.To(100*time.Millisecond)
 	mgr, err := c.NewManager(&rest.Config{Host: api.URL}, o)
 	if err != nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kubelock"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -67,7 +68,7 @@ func TestWorkHasAnEpochOnRedlockAndEndsWithTheLease(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	if err := mgr.Start(ctx); !errors.Is(err, redlock.ErrLockLost) {
 		t.Fatalf("Start returns %v", err)
@@ -79,7 +80,7 @@ func TestWorkHasAnEpochOnRedlockAndEndsWithTheLease(t *testing.T) {
 
 func TestReplicaIsNotReadyOnARedisThatWouldRefuseTheLease(t *testing.T) {
 	s := redistest.Start(t)
-	m, err := redlock.NewSingle(s.Client(), redlock.Config{OperationTimeout: 5 * time.Second})
+	m, err := redlock.NewSingle(s.Client(), redlock.Config{OperationTimeout: redistest.OperationTimeout})
 	if err != nil {
 		t.Fatal(err)
 	}

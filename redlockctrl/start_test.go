@@ -17,8 +17,6 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-const patience = 20 * time.Second // for what must happen, on a busy machine
-
 // replica is a manager without an API server.
 type replica struct {
 	*Manager
@@ -28,7 +26,7 @@ type replica struct {
 
 func newReplica(t *testing.T, s *redistest.Server, c Config) replica {
 	t.Helper()
-	c.Durable, c.Redis = true, connect.Config{Addresses: []string{s.Addr()}, Manager: redlock.Config{OperationTimeout: 5 * time.Second}}
+	c.Durable, c.Redis = true, connect.Config{Addresses: []string{s.Addr()}, Manager: redlock.Config{OperationTimeout: redistest.OperationTimeout}}
 	o := options()
 	o.LeaseDuration, o.RetryPeriod = ptr.To(3*time.Second), ptr.To(100*time.Millisecond)
 	mgr, err := c.NewManager(noCluster, o)
@@ -52,8 +50,8 @@ func receive[T any](t *testing.T, from <-chan T) (value T) {
 	t.Helper()
 	select {
 	case value = <-from:
-	case <-time.After(patience):
-		t.Fatalf("nothing has come within %v", patience)
+	case <-time.After(wait.Timeout):
+		t.Fatalf("nothing has come within %v", wait.Timeout)
 	}
 	return value
 }
@@ -79,8 +77,8 @@ func TestStartReturnsAfterALossAndKeepsTheLeaseFromOthersWhileWorkRuns(t *testin
 		t.Fatal(err)
 	}
 	receive(t, a.start().Elected())
-	s.Client().Del(t.Context(), "{ns/id}:lease")
 	deleted := time.Now()
+	s.Client().Del(t.Context(), "{ns/id}:lease")
 	b := newReplica(t, s, Config{}).start()
 	if err := receive(t, a.stopped); !errors.Is(err, election.ErrLost) {
 		t.Errorf("Start returns %v", err)

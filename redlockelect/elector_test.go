@@ -50,13 +50,11 @@ func TestTwoElectionsOfOneProcessLogTheLossOfRedis(t *testing.T) {
 	wait.For(t, "Redis has both terms", func() bool {
 		return client.Exists(t.Context(), "{ns/one}:lease", "{ns/two}:lease").Val() == 2
 	})
-
 	redis.Kill()
 	for name, ctx := range terms {
 		wait.For(t, "the loss is logged", func() bool {
 			return p.hasLogged(`Lost one store; the term lasts while the other holds" "lease"="ns/` + name)
 		})
-
 		if _, hasEpoch := election.EpochFrom(ctx); !hasEpoch || ctx.Err() != nil {
 			t.Errorf("%s has an epoch: %t; its context has the error %v", name, hasEpoch, ctx.Err())
 		}

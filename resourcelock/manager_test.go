@@ -26,6 +26,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -39,7 +40,7 @@ func realManager(t *testing.T, addrs ...string) *redlock.Manager {
 		t.Cleanup(func() { _ = c.Close() })
 		nodes = append(nodes, c)
 	}
-	m, err := redlock.NewWithConfig(redlock.Config{}, nodes...)
+	m, err := redlock.NewWithConfig(redlock.Config{OperationTimeout: redistest.OperationTimeout}, nodes...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,10 +99,8 @@ func (d *diary) read() []string {
 
 func (d *diary) await(t *testing.T, line string) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !slices.Contains(d.read(), line); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%q did not happen, but %q", line, d.read())
-		}
+	if !wait.Until(wait.Timeout, func() bool { return slices.Contains(d.read(), line) }) {
+		t.Fatalf("%q did not happen, but %q", line, d.read())
 	}
 }
 
@@ -248,7 +247,7 @@ func awaitOK(t *testing.T, url string) {
 	tr := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} // the test's own certificate
 	defer tr.CloseIdleConnections()
 	client := &http.Client{Transport: tr}
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(wait.Timeout); ; time.Sleep(5 * time.Millisecond) {
 		resp, err := client.Get(url)
 		if err == nil {
 			_ = resp.Body.Close()
@@ -264,19 +263,17 @@ func awaitOK(t *testing.T, url string) {
 
 func awaitEpoch(t *testing.T, l *resourcelock.Lock, epoch uint64) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); l.Epoch() != epoch; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("the epoch is %d, want %d", l.Epoch(), epoch)
-		}
+	if !wait.Until(wait.Timeout, func() bool { return l.Epoch() == epoch }) {
+		t.Fatalf("the epoch is %d, want %d", l.Epoch(), epoch)
 	}
 }
 
-// The manager has the lock as a Runnable: Start returns an error within one RetryPeriod.
+// The manager has the lock as a Runnable: Start returns an error without waiting for RenewDeadline.
 func TestDeletedLeaseStopsTheManager(t *testing.T) {
 	lease, addr := redistest.Key(t), redistest.Single(t)
-	retry := 300 * time.Millisecond
+	ttl, deadline, retry := 2*time.Hour, time.Hour, 300*time.Millisecond // client-go alone would stop after an hour
 	lock := newLock(t, realManager(t, addr), lease, "a")
-	m := newCtrlManager(t, lock, func(o *ctrl.Options) { o.RetryPeriod = &retry })
+	m := newCtrlManager(t, lock, func(o *ctrl.Options) { o.LeaseDuration, o.RenewDeadline, o.RetryPeriod = &ttl, &deadline, &retry })
 	if err := m.Add(lock); err != nil {
 		t.Fatal(err)
 	}
@@ -287,13 +284,10 @@ func TestDeletedLeaseStopsTheManager(t *testing.T) {
 	if n := c.Del(t.Context(), "{ns/"+lease+"}:lease").Val(); n != 1 {
 		t.Fatalf("deleted %d keys", n)
 	}
-	began := time.Now()
+	wait.For(t, "the manager stops", func() bool { return len(result) > 0 })
 	err := <-result
 	if !errors.Is(err, redlock.ErrLockLost) || !strings.Contains(err.Error(), lease) {
 		t.Fatalf("Start returned %v", err)
-	}
-	if d := time.Since(began); d > 5*time.Second { // client-go alone stops at its RenewDeadline, 10s
-		t.Fatalf("the manager stopped after %v, with a RetryPeriod of %v", d, retry)
 	}
 	next := newLock(t, realManager(t, addr), lease, "b")
 	start(t, newCtrlManager(t, next))
@@ -342,7 +336,7 @@ func testLossBeforeSlowRunnables(t *testing.T, steppedDown bool) {
 	}
 }
 
-// slowServer is a Runnable that runs on every replica, and takes long to end.
+// slowServer is a Runnable that runs on every replica, and waits with its end for that of the work.
 type slowServer struct{ log *diary }
 
 func (*slowServer) NeedLeaderElection() bool { return false }
@@ -350,13 +344,12 @@ func (*slowServer) NeedLeaderElection() bool { return false }
 func (s *slowServer) Start(ctx context.Context) error {
 	<-ctx.Done()
 	s.log.note("the server is told to end")
-	time.Sleep(3 * time.Second)
+	wait.Until(wait.Timeout, func() bool { return slices.Contains(s.log.read(), "a ends") })
 	s.log.note("the server ends")
 	return nil
 }
 
-// Without the lock as a Runnable the manager stops when client-go does, within its RenewDeadline. Its work never runs under
-// another epoch.
+// Without the lock as a Runnable the manager stops when client-go does. Its work never runs under another epoch.
 func TestDeletedLeaseStopsAManagerWithoutTheRunnable(t *testing.T) {
 	t.Parallel()
 	lease, addr := redistest.Key(t), redistest.Single(t)
@@ -376,12 +369,9 @@ func TestDeletedLeaseStopsAManagerWithoutTheRunnable(t *testing.T) {
 	if n := c.Del(t.Context(), "{ns/"+lease+"}:lease").Val(); n != 1 {
 		t.Fatalf("deleted %d keys", n)
 	}
-	began := time.Now()
+	wait.For(t, "the manager stops", func() bool { return len(result) > 0 })
 	if err := <-result; err == nil || !strings.Contains(err.Error(), "leader election lost") {
 		t.Fatalf("Start returned %v", err)
-	}
-	if d := time.Since(began); d > 10*time.Second {
-		t.Errorf("the manager stopped after %v, with a RenewDeadline of %v", d, deadline)
 	}
 	next := newLock(t, realManager(t, addr), lease, "b")
 	start(t, newCtrlManager(t, next))

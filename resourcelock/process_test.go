@@ -12,6 +12,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -24,7 +25,7 @@ const stopLease = 3 * time.Second
 // leaderProcess leads until it is killed. It prints "started" with the epoch, "cancelled" when the context of its work is
 // cancelled, and after a pause "resumed" with the epoch that it reads first.
 func leaderProcess(addr string) {
-	m, err := redlock.NewSingle(redis.NewClient(&redis.Options{Addr: addr}))
+	m, err := redlock.NewSingle(redis.NewClient(&redis.Options{Addr: addr}), redlock.Config{OperationTimeout: redistest.OperationTimeout})
 	if err != nil {
 		panic(err)
 	}
@@ -81,12 +82,7 @@ func TestPausedProcessLearnsOfTheLossFromItsFirstCall(t *testing.T) {
 	}
 	stopped := time.Now()
 	next := newLock(t, realManager(t, addr), "stop", "next")
-	for next.Create(t.Context(), recordOf(next, time.Minute)) != nil {
-		if time.Since(stopped) > 2*stopLease {
-			t.Fatal("nobody else can lead")
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
+	wait.ForSuccess(t, "another candidate leads", func() error { return next.Create(t.Context(), recordOf(next, time.Minute)) })
 	if e := next.Epoch(); e != 2 {
 		t.Errorf("the next epoch is %d", e)
 	}

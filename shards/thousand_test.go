@@ -26,7 +26,7 @@ func TestAThousandShardsSettleOnTenMembers(t *testing.T) {
 	var processes []process
 	join := func() {
 		rdb := redis.NewClient(&redis.Options{Addr: server.Addr()})
-		manager, err := redlock.NewSingle(rdb)
+		manager, err := redlock.NewSingle(rdb, redlock.Config{OperationTimeout: redistest.OperationTimeout})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,7 +15,7 @@ import (
 
 func TestRunEndsTheTermOfItsContainersLastStartOnlyWithTheFlag(t *testing.T) { // not parallel: it changes the mounts of the process
 	server := redistest.Start(t)
-	m, err := redlock.NewSingle(server.Client(), redlock.Config{OperationTimeout: 5 * time.Second})
+	m, err := redlock.NewSingle(server.Client(), redlock.Config{OperationTimeout: redistest.OperationTimeout})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
@@ -212,10 +213,8 @@ func TestDoctorPrescribesAnAddressTTLForReplicasBehindOneName(t *testing.T) {
 	host, port, err := net.SplitHostPort(primary.Addr())
 	must.Succeed(t, err)
 	redistest.Start(t, redistest.WithArgs("--replicaof", host, port))
-	for end := time.Now().Add(time.Minute); !strings.Contains(primary.Client().Info(t.Context()).Val(), "state=online"); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the replica has not attached")
-		}
+	if !wait.Until(wait.Timeout, func() bool { return strings.Contains(primary.Client().Info(t.Context()).Val(), "state=online") }) {
+		t.Fatal("the replica has not attached")
 	}
 	address := []string{"--redis", primary.Addr()}
 	examine(t, append(address, "--volatile"), exitFailure, "set --address-ttl", "\n  --address-ttl=30s\n")

@@ -13,6 +13,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -71,7 +72,7 @@ func (j *goJob) awaitRun() {
 	j.t.Helper()
 	select {
 	case <-j.began:
-	case <-time.After(time.Minute):
+	case <-time.After(wait.Timeout):
 		j.t.Fatal("no run begins")
 	}
 }

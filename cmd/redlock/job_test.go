@@ -14,6 +14,7 @@ import (
 	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -23,7 +24,7 @@ func runGoJob(t *testing.T, s *redistest.Server, name string) (token uint64) {
 	m, err := redlock.NewSingle(s.Client(), redlock.Config{OperationTimeout: time.Minute})
 	must.Succeed(t, err)
 	defer m.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	log := funcr.New(func(_, line string) {
 		if strings.Contains(line, "counter") {

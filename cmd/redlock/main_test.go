@@ -10,11 +10,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // role has the test binary be something else than a test.
@@ -33,6 +33,7 @@ func TestMain(m *testing.M) {
 	if signal.Ignored(syscall.SIGHUP) { // under nohup: the commands that tests start must not inherit that
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
 	}
+	_ = os.Setenv("REDLOCK_TIMEOUT", "2s") // A busy machine can miss the default. Tests with a silent node wait this long.
 	flag.Parse()
 	// Parallel tests mostly wait for the end of a lease.
 	_ = flag.Set("test.parallel", "6")
@@ -43,7 +44,7 @@ func TestMain(m *testing.M) {
 // runLine runs a command line to its end.
 func runLine(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	var out, errs bytes.Buffer
 	code = execute(ctx, args, &out, &errs)

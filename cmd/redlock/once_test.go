@@ -17,6 +17,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // machines run one job, which adds its epoch to a file.
@@ -120,19 +121,15 @@ func TestRunIsStoredWhenRedisIsBack(t *testing.T) {
 func TestSignalEndsRunWhileRedisIsDownAfterTheCommand(t *testing.T) {
 	s := redistest.Start(t)
 	m := newMachines(t, []string{s.Addr()}, untilFinished)
-	c := m.start("--lease-duration", "40s")
+	c := m.start("--lease-duration", "1h")
 	c.await("the job", func() bool { _, err := os.Stat(m.file); return err == nil })
 	s.Kill()
 	m.finish()
 	time.Sleep(time.Second) // for the command to end: if it is slower, it gets the first signal
-	begin := time.Now()
-	for !c.ended() && time.Since(begin) < 10*time.Second {
+	c.await("the end", func() bool {
 		_ = c.Signal(syscall.SIGTERM)
-		time.Sleep(100 * time.Millisecond)
-	}
-	if !c.ended() {
-		t.Error("redlock continues after many signals")
-	}
+		return c.ended()
+	})
 }
 
 func TestCommandSkipsATickThatAJobInGoHasRun(t *testing.T) {
@@ -141,7 +138,7 @@ func TestCommandSkipsATickThatAJobInGoHasRun(t *testing.T) {
 	conn, err := connect.To(addr)
 	must.Succeed(t, err)
 	defer conn.Close()
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	ctx, stop := context.WithTimeout(t.Context(), wait.Timeout)
 	defer stop()
 	jobs, err := cronjob.New(cronjob.Config{Manager: conn.Manager}, cronjob.Job{
 		Name: m.args[1], Schedule: cronjob.Every(500 * time.Millisecond),

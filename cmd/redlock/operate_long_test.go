@@ -21,7 +21,7 @@ import (
 func TestStatusShowsGroupsNamespacesAndWhatIsUnknown(t *testing.T) {
 	t.Parallel()
 	s := redistest.Start(t)
-	m, err := redlock.NewSingle(s.Client())
+	m, err := redlock.NewSingle(s.Client(), redlock.Config{OperationTimeout: redistest.OperationTimeout})
 	must.Succeed(t, err)
 	var member, led sync.WaitGroup
 	t.Cleanup(func() { member.Wait(); _ = m.Close() })

@@ -11,13 +11,14 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // awaitMatch calls read until its result matches a pattern.
 func awaitMatch(t *testing.T, pattern string, read func() string) {
 	t.Helper()
 	wanted := regexp.MustCompile(pattern)
-	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(wait.Timeout); ; time.Sleep(20 * time.Millisecond) {
 		text := read()
 		if wanted.MatchString(text) {
 			return

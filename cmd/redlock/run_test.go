@@ -21,6 +21,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // child is a redlock process.
@@ -96,10 +97,8 @@ func (c *child) code() int {
 
 func (c *child) await(what string, ok func() bool) {
 	c.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			c.t.Fatalf("%s does not come; stdout %q, stderr %q", what, c.stdout.String(), c.stderr.String())
-		}
+	if !wait.Until(wait.Timeout, ok) {
+		c.t.Fatalf("%s does not come; stdout %q, stderr %q", what, c.stdout.String(), c.stderr.String())
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 // startSidecar starts a sidecar process that leads, and returns its stream of events.
 func startSidecar(t *testing.T, name, redis string) (c *child, events *bufio.Scanner, closeStream func()) {
 	t.Helper()
-	c = start(t, "", "sidecar", name, "--redis", redis, "--listen", "127.0.0.1:0", "--log-format", "json")
+	c = start(t, "", "sidecar", name, "--redis", redis, "--listen", "127.0.0.1:0", "--log-format", "json", "--done-timeout", "1h")
 	var serving struct{ Address string }
 	c.await("its address", func() bool {
 		for text := range strings.Lines(c.stderr.String()) {
@@ -55,14 +55,13 @@ func TestSidecarThatWaitsForItsWorkEndsAtTheSecondSignal(t *testing.T) {
 		c, events, _ := startSidecar(t, strings.ToLower(redistest.Key(t)), redistest.Single(t))
 		must.Succeed(t, c.Signal(first))
 		awaitEvent(t, events, "stopping")
-		begin := time.Now()
 		go func() {
 			for c.Signal(syscall.SIGTERM) == nil { // again, because at first it may not have restored the default of the signals
 				time.Sleep(100 * time.Millisecond)
 			}
 		}()
-		if code := c.code(); code != -1 || time.Since(begin) > 10*time.Second { // -1: ended by the signal
-			t.Errorf("exit code %d after %v", code, time.Since(begin))
+		if code := c.code(); code != -1 { // -1: ended by the signal
+			t.Errorf("exit code %d", code)
 		}
 	}
 }
@@ -77,7 +76,7 @@ func TestSidecarReleasesTheLeaseAtAHangUp(t *testing.T) {
 	if code := c.code(); code != 0 {
 		t.Errorf("exit code %d: %s", code, c.stderr.String())
 	}
-	if status := succeed(t, "status", name, "--redis", redis, "-o", "json"); !strings.Contains(status, `"identity": ""`) {
+	if status := succeed(t, "status", name, "--redis", redis, "-o", "json", "--done-timeout", "1h"); !strings.Contains(status, `"identity": ""`) {
 		t.Errorf("afterwards the status is %s", status)
 	}
 }

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 func TestSidecarRefusesWrongSettings(t *testing.T) {
@@ -114,9 +114,9 @@ func TestSidecarRecordsASilentNode(t *testing.T) {
 	}
 	servers[2].Kill()
 	serve(t, args...)
-	for deadline := time.Now().Add(time.Minute); servers[0].Client().Exists(t.Context(), "redlock:silent:"+servers[2].Addr()).Val() == 0; time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("there is no record of the silent node")
-		}
+	if !wait.Until(wait.Timeout, func() bool {
+		return servers[0].Client().Exists(t.Context(), "redlock:silent:"+servers[2].Addr()).Val() > 0
+	}) {
+		t.Fatal("there is no record of the silent node")
 	}
 }

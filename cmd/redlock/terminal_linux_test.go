@@ -13,6 +13,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // shell is an interactive shell on a terminal of its own.
@@ -71,7 +72,7 @@ func (s *shell) press(keys string) {
 // expect waits until text appears on the screen after what was expected before.
 func (s *shell) expect(text string) {
 	s.t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(wait.Timeout); ; time.Sleep(5 * time.Millisecond) {
 		screen := s.screen.String()
 		if i := strings.Index(screen[s.read:], text); i >= 0 {
 			s.read += i + len(text)

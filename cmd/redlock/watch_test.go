@@ -21,7 +21,7 @@ import (
 func runCandidate(t *testing.T, addr, namespace, name, identity string) (resign func()) {
 	t.Helper()
 	client := redis.NewClient(&redis.Options{Addr: addr})
-	m, err := redlock.NewSingle(client)
+	m, err := redlock.NewSingle(client, redlock.Config{OperationTimeout: redistest.OperationTimeout})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -75,7 +76,7 @@ func (s *site) tick(machine string) *process.Process {
 // leader waits until a machine other than old leads, and returns its name.
 func (s *site) leader(old string) string {
 	s.t.Helper()
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(wait.Timeout); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
 		for _, machine := range []string{"a", "b", "c"} {
 			if machine != old && strings.Contains(s.output(s.redlock, "status", "nightly", "-o", "json"), `"identity": "`+machine+`"`) {
 				return machine

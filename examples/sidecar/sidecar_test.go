@@ -21,6 +21,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/command"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 var binary string // of the command
@@ -130,7 +131,7 @@ func startPod(t *testing.T, out *os.File, redis, identity string, program []stri
 		sidecar.Kill()
 		select { // a program ends with its sidecar
 		case <-worker.Exited():
-		case <-time.After(time.Minute):
+		case <-time.After(wait.Timeout):
 			t.Errorf("%s does not end without its sidecar", program)
 			worker.Kill()
 		}
@@ -150,7 +151,7 @@ func TestProgramExitsWith1WhenItsWorkFailsOrWithoutASidecar(t *testing.T) {
 			sidecar, url := command.Serve(t, binary, nil, "sidecar", "reports", "--redis", server.Addr(), "--require-reader")
 			wantFailure := func() {
 				t.Helper()
-				ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+				ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 				defer cancel()
 				cmd := exec.CommandContext(ctx, interpreter, failing, "false")
 				cmd.Env = append(os.Environ(), "SIDECAR="+url)

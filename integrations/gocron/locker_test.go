@@ -17,6 +17,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -110,7 +111,7 @@ func TestLockerKeepsTheLeaseForMinHoldInAShutdown(t *testing.T) {
 	<-ran
 	stopped := make(chan struct{})
 	go func() { stop(); close(stopped) }()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(wait.Timeout); ; time.Sleep(10 * time.Millisecond) {
 		lock, err := other.Lock(t.Context(), "job")
 		if err == nil {
 			if took := time.Since(before); took < 500*time.Millisecond {

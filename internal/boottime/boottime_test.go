@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -16,7 +18,7 @@ func TestElapsedOutsideABubble(t *testing.T) {
 		t.Fatal("outside a bubble an Instant must carry the boot clock")
 	}
 	time.Sleep(5 * time.Millisecond)
-	if e := start.Elapsed(); e < 5*time.Millisecond || e > 5*time.Second {
+	if e := start.Elapsed(); e < 5*time.Millisecond || e > wait.Timeout {
 		t.Fatalf("Elapsed() = %v after 5ms", e)
 	}
 }

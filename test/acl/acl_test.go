@@ -17,6 +17,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -150,10 +151,8 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 			s := newServer(t, slices.Delete(slices.Clone(rules), i, i+1))
 			_ = fenced(t, s)
 			// UNSUBSCRIBE is sent in the background.
-			for deadline := time.Now().Add(5 * time.Second); len(s.refused(t)) == 0; time.Sleep(time.Millisecond) {
-				if time.Now().After(deadline) {
-					t.Fatal("nothing is refused without it")
-				}
+			if !wait.Until(wait.Timeout, func() bool { return len(s.refused(t)) > 0 }) {
+				t.Fatal("nothing is refused without it")
 			}
 		})
 	}
@@ -377,10 +376,8 @@ func handOver(t *testing.T, s *server, candidate func(string, leaderelection.Lea
 	if _, err := start("second"); err != nil {
 		return err
 	}
-	for deadline := time.Now().Add(5 * time.Second); s.waiters(t.Context()) == 0; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("nobody listens for the release")
-		}
+	if !wait.Until(wait.Timeout, func() bool { return s.waiters(t.Context()) > 0 }) {
+		t.Fatal("nobody listens for the release")
 	}
 	time.Sleep(500 * time.Millisecond) // some renewals
 	stop()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/cronjob"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 func TestUserOfJobs(t *testing.T) {
@@ -21,7 +22,7 @@ func TestUserOfJobs(t *testing.T) {
 	awaitStatus := func(err error, is func(cronjob.Status) bool) {
 		t.Helper()
 		var status cronjob.Status
-		for end := time.Now().Add(10 * time.Second); err == nil && time.Now().Before(end); time.Sleep(time.Millisecond) {
+		for end := time.Now().Add(wait.Timeout); err == nil && time.Now().Before(end); time.Sleep(time.Millisecond) {
 			if status, err = jobs.Status(t.Context(), "my-job"); err == nil && is(status) {
 				return
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/shards"
 )
 
@@ -57,10 +58,8 @@ func share(t *testing.T, s *server) {
 	}
 	owns := func(m *shards.Member, n int) {
 		t.Helper()
-		for end := time.Now().Add(10 * time.Second); len(m.Assignment().Owned) != n; time.Sleep(time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("the member leads %v, want %d shards", m.Assignment().Owned, n)
-			}
+		if !wait.Until(wait.Timeout, func() bool { return len(m.Assignment().Owned) == n }) {
+			t.Fatalf("the member leads %v, want %d shards", m.Assignment().Owned, n)
 		}
 	}
 	a, leave := start("a")

@@ -125,24 +125,21 @@ func wantLife(t *testing.T, holder, waiter *redlock.Manager, key, counter string
 	if err := first.Lock(ctx); err != nil {
 		t.Fatalf("Lock: %v", err)
 	}
-	wait.Within(t, soon, "TryLock says that somebody has it", func() bool {
+	wait.For(t, "TryLock says that somebody has it", func() bool {
 		var q *redlock.QuorumError
 		return errors.As(newLock(waiter).TryLock(ctx), &q) && q.Contended()
 	})
-
 	waited := make(chan error, 1)
 	go func() { waited <- second.Lock(ctx) }()
 
-	wait.Within(t, soon, "Holder finds it", func() bool {
+	wait.For(t, "Holder finds it", func() bool {
 		h, held, err := waiter.Holder(ctx, key)
 		return err == nil && held && h.Metadata == t.Name() && h.FencingToken == first.FencingToken()
 	})
-
-	wait.Within(t, soon, "LastToken is the lease's", func() bool {
+	wait.For(t, "LastToken is the lease's", func() bool {
 		last, err := waiter.LastToken(ctx, counter)
 		return err == nil && last == first.FencingToken()
 	})
-
 	disturb()
 	wantRenewed(t, waiter, first)
 	if err := first.Extend(ctx, expiry); err != nil {
@@ -169,7 +166,6 @@ func wantRenewed(t *testing.T, m *redlock.Manager, leases ...*redlock.Lock) {
 			left, err := m.TTL(t.Context(), l.Key())
 			return err == nil && left > expiry-several && left <= expiry
 		})
-
 		if !l.Held() {
 			t.Fatal("the lease is lost, although it is renewed")
 		}

@@ -13,10 +13,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // command returns a command line of a version, for the Redis of the journal.
@@ -29,7 +29,7 @@ func (j *journal) command(ctx context.Context, v version, args ...string) *exec.
 // run runs a command line that must succeed, and returns its output.
 func (j *journal) run(v version, args ...string) string {
 	j.t.Helper()
-	ctx, cancel := context.WithTimeout(j.t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(j.t.Context(), wait.Timeout)
 	defer cancel()
 	cmd := j.command(ctx, v, args...)
 	cmd.Stderr = j.t.Output()

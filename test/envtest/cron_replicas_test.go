@@ -58,7 +58,6 @@ func newCronCluster(t *testing.T) *cronCluster {
 	wait.For(t, "the API server accepts the sample", func() bool {
 		return c.api.Create(t.Context(), c.sample(), client.DryRunAll) == nil
 	})
-
 	t.Cleanup(func() { // the replicas of a later test would run these Tasks too
 		must.Succeed(c.t, c.api.DeleteAllOf(context.Background(), c.sample(), client.InNamespace(c.namespace)))
 	})
@@ -118,7 +117,6 @@ func (c *cronCluster) startWith(kubeconfig string) *cronReplica {
 		isAlive := fetch(probes, c.pod.Containers[0].LivenessProbe.HTTPGet.Path) != "" && fetch(probes, "/healthz/jobs") != ""
 		return isAlive && strings.Contains(r.Log(), "Starting workers")
 	})
-
 	return r
 }
 

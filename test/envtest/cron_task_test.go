@@ -137,12 +137,12 @@ func (k *task) status() (s taskStatus) {
 
 func (k *task) await(what string, holds func(taskStatus) bool) (s taskStatus) {
 	k.c.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(wait.Timeout); ; time.Sleep(50 * time.Millisecond) {
 		if s = k.status(); holds(s) {
 			return s
 		}
 		if time.Now().After(deadline) {
-			k.c.t.Fatalf("it did not happen within %v that %s %s: the status is %+v, after %v", patience, k.job, what, s, k.runs())
+			k.c.t.Fatalf("it did not happen within %v that %s %s: the status is %+v, after %v", wait.Timeout, k.job, what, s, k.runs())
 		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/fenced"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -101,8 +102,8 @@ func (m *ledManager) term(t *testing.T) (context.Context, uint64) {
 		return ctx, epoch
 	case err := <-m.result:
 		t.Fatalf("the manager ended: %v", err)
-	case <-time.After(patience):
-		t.Fatalf("it does not lead within %v", patience)
+	case <-time.After(wait.Timeout):
+		t.Fatalf("it does not lead within %v", wait.Timeout)
 	}
 	return nil, 0
 }

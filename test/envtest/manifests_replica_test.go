@@ -236,7 +236,6 @@ func (d *deployment) term(n int) (e replicaEvent) {
 		e = d.terms[n-1]
 		return true
 	})
-
 	return e
 }
 

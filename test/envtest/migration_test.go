@@ -104,7 +104,6 @@ func (w *world) awaitLeader(replicas []*process) (leader *process) {
 		}
 		return leader != nil
 	})
-
 	return leader
 }
 
@@ -161,7 +160,6 @@ func (w *world) checkAllReconciled() {
 			}
 			return cm.Data[signature] != ""
 		})
-
 		kind := cm.Data[signature]
 		by[lockKind(kind[:strings.LastIndex(kind, " ")])]++
 	}

@@ -55,7 +55,6 @@ func TestOperatorRunsJobsWithItsMetricsAndLivenessProbe(t *testing.T) {
 		var created corev1.ConfigMapList
 		return api.List(t.Context(), &created, client.InNamespace(namespace)) == nil && len(created.Items) >= 4
 	})
-
 	families, err := metrics.Registry.Gather()
 	series := make(map[string]int)
 	for _, f := range families {

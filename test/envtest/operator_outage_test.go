@@ -10,6 +10,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // outages are the ways to lose the API server.
@@ -58,7 +59,7 @@ func TestOperatorThatAloneLosesTheAPIServerIsReplaced(t *testing.T) {
 
 		at := o.begin()
 		began := next.await("leading").At
-		checkWithin(t, "replaced", at, began, map[lockKind]time.Duration{byLease: patience, byRedis: 20 * time.Second}[by])
+		checkWithin(t, "replaced", at, began, map[lockKind]time.Duration{byLease: wait.Timeout, byRedis: 20 * time.Second}[by])
 		if exit := o.leader.awaitExit(); exit.Error == "" || by == byRedis && o.leader.await("stopped leading").At > began {
 			t.Errorf("the leader ends with %q, or its work after the next has begun", exit.Error)
 		}
@@ -71,7 +72,7 @@ func TestOutageOfTheAPIServerThatAllShareEndsOnlyTheLeaderOfALease(t *testing.T)
 
 		at := o.begin()
 		if by == byLease {
-			checkWithin(t, "the leader exits", at, o.leader.await("returned").At, patience)
+			checkWithin(t, "the leader exits", at, o.leader.await("returned").At, wait.Timeout)
 			return
 		}
 		time.Sleep(20 * time.Second) // in which a leader is replaced that is alone with it
@@ -114,8 +115,8 @@ func TestStartReturnsAtOnceAfterALossAlthoughWorkIgnoresItsContext(t *testing.T)
 			w.redis[0].RestartEmpty()
 		}
 		returned, began := leader.await("returned").At, next.await("leading").At
-		checkWithin(t, "Start returns", at, returned, patience)
-		checkWithin(t, "the next leader begins", at, began, patience)
+		checkWithin(t, "Start returns", at, returned, wait.Timeout)
+		checkWithin(t, "the next leader begins", at, began, wait.Timeout)
 		if by == byRedis {
 			checkWithin(t, "from the loss, Start returns", leader.await("cancelled").At, returned, time.Second)
 		}
@@ -152,5 +153,5 @@ func TestEmergencyExitLeadsBackToTheLease(t *testing.T) {
 		t.Error("the lines of go-redis do not reach the manager's logger")
 	}
 	back := w.startPod(byLease, writes).awaitReady()
-	checkWithin(t, "the Lease's leader writes", back.await("ready").At, back.await("wrote").At, patience)
+	checkWithin(t, "the Lease's leader writes", back.await("ready").At, back.await("wrote").At, wait.Timeout)
 }

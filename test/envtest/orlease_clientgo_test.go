@@ -80,7 +80,6 @@ func TestOrLeaseWorksWithPlainClientGo(t *testing.T) {
 			h, held, _ := w.leases.Holder(t.Context(), w.leaseKey())
 			return held && h.FencingToken == first
 		})
-
 		if work.Err() != nil || a.lock.Epoch() != first || len(b.began) > 0 {
 			t.Fatalf("the term has ended (%v), or another has begun", context.Cause(work))
 		}
@@ -102,7 +101,6 @@ func TestOrLeaseStopsWhenTheLeaseNamesAnotherHolder(t *testing.T) {
 		lease.Spec.HolderIdentity = &other
 		return w.api.Update(t.Context(), lease) == nil
 	})
-
 	wait.For(t, "the work ends", func() bool { return work.Err() != nil })
 	if cause := context.Cause(work); !errors.Is(cause, election.ErrLost) || w.leaseHolder() != other {
 		t.Errorf("the work ends with %v, and the Lease names %q", cause, w.leaseHolder())

@@ -76,7 +76,7 @@ func TestOrLeaseKnowsItsLeaderAfterTheHolderIsRenamed(t *testing.T) {
 	leader.toAPI.Refuse()
 	time.Sleep(brisk.Lease / 3)
 	w.patchHolder(`"nobody"`)
-	w.checkReplaced(follower, now(), patience)
+	w.checkReplaced(follower, now(), wait.Timeout)
 }
 
 func TestOrLeaseTakesNoProofFromOtherNodesOfRedlock(t *testing.T) {
@@ -146,7 +146,7 @@ func TestOrLeaseForgetsACounterThatIsTooHigh(t *testing.T) {
 	w.awaitMissing(leader.pod, "redis", 1)
 	time.Sleep(2 * brisk.Retry)
 	w.redis[0].RestartEmpty()
-	w.checkReplaced(follower, leader.terminate(), patience)
+	w.checkReplaced(follower, leader.terminate(), wait.Timeout)
 	if follower.epoch() != leader.epoch()+1 {
 		t.Errorf("epoch %d follows %d", follower.epoch(), leader.epoch())
 	}

@@ -105,7 +105,6 @@ func (w *world) awaitBothStores(leader pod) {
 		h, _ := candidate.Read(w.t.Context(), w.leases, candidate.KeysOf(w.namespace, electionName))
 		return leader.has("cancelled") || h.HolderIdentity == leader.id && h.Epoch == leader.epoch() && w.leaseHolder() == leader.id
 	})
-
 	if leader.has("cancelled") {
 		w.t.Fatalf("the term of %s has ended", leader.id)
 	}

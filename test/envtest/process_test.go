@@ -12,6 +12,8 @@ import (
 	"time"
 
 	testprocess "github.com/ndyakov/go-redlock/internal/testkit/process"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // logbook has the events of all candidates of one election, in order.
@@ -49,7 +51,7 @@ func (l *logbook) String() string {
 // await waits for the first entry that matches.
 func (l *logbook) await(t *testing.T, what string, matches func(entry) bool) entry {
 	t.Helper()
-	timeout := time.After(patience)
+	timeout := time.After(wait.Timeout)
 	for {
 		l.mu.Lock()
 		for _, e := range l.entries {
@@ -63,7 +65,7 @@ func (l *logbook) await(t *testing.T, what string, matches func(entry) bool) ent
 		select {
 		case <-news:
 		case <-timeout:
-			t.Fatalf("it was not told within %v that %s", patience, what)
+			t.Fatalf("it was not told within %v that %s", wait.Timeout, what)
 		}
 	}
 }

@@ -115,7 +115,6 @@ func TestInformerOfAClientGoProgramOutlivesARestartOfTheAPIServer(t *testing.T) 
 			_, err := clientset.CoreV1().ConfigMaps("default").Create(t.Context(), object, metav1.CreateOptions{})
 			return err
 		})
-
 		begin, took := time.Now(), make(map[*clientGoProgram]time.Duration)
 		wait.Within(t, 2*time.Minute, "both programs see the object", func() bool {
 			for _, p := range []*clientGoProgram{ours, stock} {
@@ -125,7 +124,6 @@ func TestInformerOfAClientGoProgramOutlivesARestartOfTheAPIServer(t *testing.T) 
 			}
 			return len(took) == 2
 		})
-
 		return took
 	}
 	timesUntilSeen("before")
@@ -133,7 +131,6 @@ func TestInformerOfAClientGoProgramOutlivesARestartOfTheAPIServer(t *testing.T) 
 		lease, err := clientset.CoordinationV1().Leases("default").Get(t.Context(), ours.lease, metav1.GetOptions{})
 		return err == nil && *lease.Spec.LeaseDurationSeconds == 120
 	})
-
 	time.Sleep(2 * time.Second) // An informer backs off after a watch of less than a second.
 
 	checkRefused(t, server.Kill(), "")

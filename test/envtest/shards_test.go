@@ -167,7 +167,6 @@ func TestEachReplicaReconcilesTheObjectsOfItsShards(t *testing.T) {
 		wait.For(t, "the shards are spread evenly", func() bool {
 			return !slices.ContainsFunc(l.replicas, func(r *shardctrl.Sharding) bool { return len(r.Assignment().Owned) != 12/3 })
 		})
-
 		want := make(map[string]int)
 		for i := range shardedObjects {
 			shard := shards.For(client.ObjectKeyFromObject(w.object(i)).String(), 12)

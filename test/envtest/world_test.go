@@ -28,7 +28,6 @@ var (
 
 const (
 	electionName = "controller"
-	patience     = 60 * time.Second // for what must happen, on a busy machine
 )
 
 // world is one election: its namespace, its servers, its witness, its candidates.
@@ -160,7 +159,6 @@ func (w *world) work(n int, leader *process) {
 			}
 			return cm.Data[signature] != ""
 		})
-
 		if got := cm.Data[signature]; got != leader.id {
 			w.t.Fatalf("%s was reconciled by %q, while %q leads", cm.Name, got, leader.id)
 		}

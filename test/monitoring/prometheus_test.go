@@ -69,7 +69,6 @@ scrape_configs:
 		listening = listensAt.FindSubmatch(read(t, log.Name()))
 		return listening != nil
 	})
-
 	s := &server{url: "http://" + string(listening[1]), client: &http.Client{Timeout: 10 * time.Second}}
 	t.Cleanup(s.client.CloseIdleConnections)
 	wait.For(t, "Prometheus is ready", func() bool {
@@ -80,7 +79,6 @@ scrape_configs:
 		_ = response.Body.Close()
 		return response.StatusCode == http.StatusOK
 	})
-
 	return s
 }
 
@@ -128,7 +126,6 @@ func TestPrometheusSeesElectionsAndLeases(t *testing.T) {
 	wait.For(t, "everything was scraped", func() bool {
 		return len(s.values(t, "redlock_lease_held")) > 0 && len(s.values(t, "redlock_leader_election_epoch > 0")) > 0
 	})
-
 	time.Sleep(500 * time.Millisecond)
 	w.happens(t)
 	time.Sleep(500 * time.Millisecond)
@@ -169,7 +166,6 @@ func TestPrometheusSeesElectionsAndLeases(t *testing.T) {
 		}
 		return firing["LeadershipLost"] && firing["LeasesLost"]
 	})
-
 	for _, quiet := range []string{"NobodyLeads", "TwoLead", "LeaderOnOneStore", "LeaseEventsDropped"} {
 		if firing[quiet] {
 			t.Errorf("%s fires", quiet)

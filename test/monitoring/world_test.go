@@ -147,7 +147,6 @@ func (w *world) metrics(t *testing.T) (names []string) {
 		}
 		return leases
 	})
-
 	return names
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -37,7 +38,7 @@ func everywhere(string) bool { return true }
 // awaitReplicated waits until a primary's replica has all its data.
 func awaitReplicated(t *testing.T, primary *redistest.Server) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); ; {
+	for deadline := time.Now().Add(wait.Timeout); ; {
 		n, err := primary.Client().Wait(t.Context(), 1, time.Second).Result()
 		if n > 0 && err == nil {
 			return

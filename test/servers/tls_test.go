@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -22,7 +23,7 @@ func TestLeaseOverTLS(t *testing.T) {
 		t.Run(fmt.Sprintf("%d servers", n), func(t *testing.T) {
 			t.Parallel()
 			servers := redistest.StartN(t, n, redistest.WithAOF(), redistest.WithTLS(redistest.NewCertificates(t)))
-			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 			defer cancel()
 			newManager := func() *redlock.Manager {
 				m, err := redlock.NewWithConfig(redlock.Config{Expiry: 3 * time.Second, OperationTimeout: time.Second, RestartGuard: true}, onServers(servers)(t)...)

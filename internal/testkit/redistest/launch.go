@@ -186,7 +186,7 @@ func (s *Server) newClient() *redis.Client {
 		Password:                 s.password(),
 		TLSConfig:                s.TLS(),
 		DialTimeout:              clientTimeout,
-		ReadTimeout:              clientTimeout,
+		ReadTimeout:              OperationTimeout,
 		MaxRetries:               -1,
 		DialerRetries:            1,
 		DisableIdentity:          true,

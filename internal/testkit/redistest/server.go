@@ -15,12 +15,16 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 )
 
+// OperationTimeout is the time for one command to a real server, in tests that are not about timeouts. A busy machine can miss the
+// library's default of 500 ms.
+const OperationTimeout = 5 * time.Second
+
 const (
 	readyTimeout  = 30 * time.Second       // how long a server may take until it answers
 	probeInterval = 5 * time.Millisecond   // between two looks whether it does
 	attempts      = 5                      // another program can take a port before the server has it
 	attemptPause  = 100 * time.Millisecond // between two of them
-	clientTimeout = 2 * time.Second        // of each operation of the client for inspection
+	clientTimeout = 2 * time.Second        // how long a connection may take to open
 	logTailBytes  = 2000                   // how much of a server's log an error quotes
 )
 

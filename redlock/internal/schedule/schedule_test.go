@@ -11,6 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // wakeFunc is a function as a Handler.
@@ -93,7 +94,7 @@ func TestScheduleWakesAllLeasesAfterASuspend(t *testing.T) {
 		if !counts {
 			t.Error("woken for nothing")
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(wait.Timeout):
 		if counts {
 			t.Error("not woken after a suspend")
 		}

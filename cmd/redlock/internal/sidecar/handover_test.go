@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"net/http"
-	"slices"
 	"testing"
 	"time"
 
@@ -13,9 +12,8 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
-// TestHandoverBetweenSidecarsTakesMilliseconds measures the time from the report that the work of the old leader is done to
-// the event that starts the work of the next. On an idle machine half of the handovers take less than 2 ms.
-func TestHandoverBetweenSidecarsTakesMilliseconds(t *testing.T) {
+// The lease lasts an hour, so only a release lets the next sidecar lead. TestNextLeaderBeginsAfterTheWorkIsDone shows how soon.
+func TestSidecarsHandOverOnARealNetwork(t *testing.T) {
 	addr, name := redistest.Single(t), redistest.Key(t)
 	old := startOnNetwork(t, addr, name, "a")
 	oldEvents := old.follow()
@@ -25,24 +23,16 @@ func TestHandoverBetweenSidecarsTakesMilliseconds(t *testing.T) {
 	nextEvents := next.follow()
 	nextEvents.await(func(e event) bool { return e.data.Name == "a" })
 
-	var took []time.Duration
-	for range 5 {
+	for range 2 {
 		time.Sleep(2 * retryPeriod) // the candidate that has stepped down takes part again after one
 		if code, body := old.do("POST", "/step-down"); code != http.StatusAccepted {
 			t.Fatalf("POST /step-down answers %d %s", code, body)
 		}
-		done := time.Now()
 		if code, body := old.do("POST", "/done"); code != http.StatusNoContent {
 			t.Fatalf("POST /done answers %d %s", code, body)
 		}
-		took = append(took, nextEvents.await(leading).at.Sub(done))
+		nextEvents.await(leading)
 		old, next, oldEvents, nextEvents = next, old, nextEvents, oldEvents
-	}
-	slices.Sort(took)
-	median := took[len(took)/2]
-	t.Logf("from done to the event of the next leader: p50 %v, longest %v", median, took[len(took)-1])
-	if median > 250*time.Millisecond { // on a busy machine
-		t.Errorf("half of the handovers took longer than %v", median)
 	}
 }
 
@@ -62,6 +52,7 @@ func startOnNetwork(t *testing.T, redisAddr, name, identity string) *replica {
 	}
 	return run(t, rdb, l, dial, identity, func(c *Config) {
 		c.Election.Name = name
+		c.Election.LeaseDuration, c.DoneTimeout = time.Hour, time.Hour
 		c.Election.RetryPeriod = retryPeriod
 	})
 }

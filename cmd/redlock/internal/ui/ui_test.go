@@ -17,6 +17,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -171,7 +172,7 @@ func states(t *testing.T, cfg Config) (next func(func(State) bool) State) {
 	lines := bufio.NewScanner(resp.Body)
 	return func(wanted func(State) bool) State {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); lines.Scan() && time.Now().Before(deadline); {
+		for deadline := time.Now().Add(wait.Timeout); lines.Scan() && time.Now().Before(deadline); {
 			text, ok := strings.CutPrefix(lines.Text(), `data: {"time"`)
 			if !ok {
 				continue
