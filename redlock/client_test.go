@@ -12,11 +12,13 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// A server that does not answer blocks a call no longer than the OperationTimeout.
+// A server that does not answer does not block a call.
 func TestCommandHasATimeoutEvenIfItsClientAndContextHaveNone(t *testing.T) {
 	for name, dir := range map[string]redistest.Direction{"before the SET arrived": redistest.ToServer, "before the reply came": redistest.ToClient} {
 		t.Run(name, func(t *testing.T) {
@@ -24,21 +26,17 @@ func TestCommandHasATimeoutEvenIfItsClientAndContextHaveNone(t *testing.T) {
 			const ot = time.Second
 			m := s.manager(t, redlock.Config{OperationTimeout: ot, Attempts: 1}, withReadTimeout(-1))
 			warm := m.NewLock(redistest.Key(t))
-			must(t, warm.TryLock(context.Background()))
+			must.Succeed(t, warm.TryLock(context.Background()))
 			mustRelease(t, warm)
 			l := m.NewLock(redistest.Key(t))
 			s.proxies[0].Hold(dir)
-			defer time.AfterFunc(5*time.Second, func() { s.proxies[0].Release(redistest.Both) }).Stop()
-			begin := time.Now()
+			defer time.AfterFunc(wait.Timeout, func() { s.proxies[0].Release(redistest.Both) }).Stop()
 			err := l.TryLock(context.Background())
-			if d := time.Since(begin); d < ot || d > 2*ot+atOnce {
-				t.Errorf("TryLock took %v", d)
-			}
 			if q := quorumError(t, err); q.Contended() || l.Held() {
 				t.Errorf("error is %v", err)
 			}
 			s.proxies[0].Release(redistest.Both)
-			s.wantFree(t, l.Key(), 3*ot)
+			s.wantFree(t, l.Key())
 		})
 	}
 }
@@ -50,14 +48,14 @@ func TestReleaseBeforeTheNextOnesSubscription(t *testing.T) {
 		for _, after := range []time.Duration{0, time.Millisecond, 5 * time.Millisecond, 15 * time.Millisecond, 25 * time.Millisecond} {
 			p := w.instance(t, redlock.Config{})
 			warm := p.NewLock("warm")
-			must(t, warm.TryLock(t.Context()))
+			must.Succeed(t, warm.TryLock(t.Context()))
 			mustRelease(t, warm)
 			p.each(func(l *bubble.Link) { l.Delay(bubble.Both, 10*time.Millisecond) })
 			locks := make(chan *redlock.Lock, 2)
 			for range cap(locks) {
 				async(t, func() {
 					l := p.NewLock("k")
-					must(t, l.Lock(t.Context()))
+					must.Succeed(t, l.Lock(t.Context()))
 					locks <- l
 				})
 			}
@@ -85,7 +83,7 @@ func (processHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Pro
 // Tracing and metrics are hooks of the client. They see all commands, also if they are added after the Manager.
 func TestHooksSeeAllCommands(t *testing.T) {
 	c := dial(t, redistest.Single(t))
-	first := manager(t, []redlock.Node{c}, redlock.Config{})
+	first := realManager(t, []redlock.Node{c}, redlock.Config{})
 	var mu sync.Mutex
 	var seen []string
 	c.AddHook(processHook(func(next redis.ProcessHook) redis.ProcessHook {
@@ -96,15 +94,15 @@ func TestHooksSeeAllCommands(t *testing.T) {
 			return next(ctx, cmd)
 		}
 	}))
-	for _, m := range []*redlock.Manager{first, manager(t, []redlock.Node{c}, redlock.Config{})} {
+	for _, m := range []*redlock.Manager{first, realManager(t, []redlock.Node{c}, redlock.Config{})} {
 		l := m.NewLock(redistest.Key(t))
-		must(t, l.TryLock(context.Background()))
+		must.Succeed(t, l.TryLock(context.Background()))
 		mustRelease(t, l) // loads the script
 		mu.Lock()
 		seen = nil
 		mu.Unlock()
-		must(t, l.TryLock(context.Background()))
-		must(t, l.Unlock(context.Background()))
+		must.Succeed(t, l.TryLock(context.Background()))
+		must.Succeed(t, l.Unlock(context.Background()))
 		mu.Lock()
 		if got := strings.Join(seen, " "); got != "set evalsha" {
 			t.Errorf("the hook sees %q", got)
@@ -116,7 +114,7 @@ func TestHooksSeeAllCommands(t *testing.T) {
 func TestLockReportsACommandThatItsScriptMayNotCall(t *testing.T) {
 	s := newSite(t, 1)
 	for _, command := range []string{"get", "set", "incr"} {
-		must(t, s.servers[0].Client().Do(t.Context(), "ACL", "SETUSER", command, "on", ">secret", "~*", "+@all", "-"+command).Err())
+		must.Succeed(t, s.servers[0].Client().Do(t.Context(), "ACL", "SETUSER", command, "on", ">secret", "~*", "+@all", "-"+command).Err())
 		m := s.manager(t, redlock.Config{}, func(o *redis.Options) { o.Username, o.Password = command, "secret" })
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
@@ -132,7 +130,7 @@ func TestUnlockDoesNotWaitForANodeThatIsDown(t *testing.T) {
 		inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 			p := w.instance(t, redlock.Config{})
 			l := p.NewLock("k", redlock.WithAutoRenew(time.Second))
-			must(t, l.TryLock(t.Context()))
+			must.Succeed(t, l.TryLock(t.Context()))
 			synctest.Wait()
 			fail(p.links[2])
 			time.Sleep(1700 * time.Millisecond)
@@ -154,7 +152,7 @@ func TestStopRenewingLeavesOneLeaseToExpire(t *testing.T) {
 		l := w.instance(t, redlock.Config{}).NewLock("k", redlock.WithAutoRenew(10*time.Second),
 			redlock.WithRenewalTimer(func(time.Duration) { renewals.Add(1) }))
 		for range 2 {
-			must(t, l.Lock(t.Context()))
+			must.Succeed(t, l.Lock(t.Context()))
 			time.Sleep(45 * time.Second)
 			l.StopRenewing()
 			until := l.ValidUntil()
@@ -164,4 +162,43 @@ func TestStopRenewingLeavesOneLeaseToExpire(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestCallsToSilentServersEndOnTime(t *testing.T) {
+	const ot, short = 500 * time.Millisecond, 50 * time.Millisecond
+	type call func(ctx context.Context, m *redlock.Manager, held *redlock.Lock) error
+	tryLock := func(ctx context.Context, m *redlock.Manager, _ *redlock.Lock) error {
+		return m.NewLock("free").TryLock(ctx)
+	}
+	unlock := func(ctx context.Context, _ *redlock.Manager, held *redlock.Lock) error { return held.Unlock(ctx) }
+	verify := func(ctx context.Context, m *redlock.Manager, _ *redlock.Lock) error { return m.Verify(ctx) }
+	for name, c := range map[string]struct {
+		call                  call
+		deadline, least, most time.Duration
+	}{
+		"TryLock":                      {tryLock, time.Hour, ot, 2 * ot},
+		"TryLock with a deadline":      {tryLock, short, short, short},
+		"Unlock":                       {unlock, time.Hour, ot, ot},
+		"Unlock with an ended context": {unlock, 0, ot, ot},
+		"Verify":                       {verify, time.Hour, ot, 3 * time.Second},
+		"Verify with a deadline":       {verify, short, short, short},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, w world) {
+				p := w.instanceWithReadTimeout(t, -1, redlock.Config{OperationTimeout: ot, Attempts: 1})
+				held := p.NewLock("held")
+				must.Succeed(t, held.TryLock(t.Context()))
+				time.Sleep(time.Second)
+				p.each((*bubble.Link).Silence)
+				defer p.each((*bubble.Link).Mend)
+				ctx, cancel := context.WithTimeout(t.Context(), c.deadline)
+				defer cancel()
+				begin := time.Now()
+				err := c.call(ctx, p.Manager, held)
+				if took := time.Since(begin); err == nil || took < c.least || took > c.most {
+					t.Errorf("it returns %v after %v, want an error after %v to %v", err, took, c.least, c.most)
+				}
+			})
+		})
+	}
 }

@@ -1,6 +1,7 @@
 package redlock_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +16,9 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -72,6 +75,20 @@ func (w world) instance(t *testing.T, cfg redlock.Config, wrap ...func(*redis.Cl
 	return p
 }
 
+// instanceWithReadTimeout returns an instance whose clients have this timeout.
+func (w world) instanceWithReadTimeout(t *testing.T, timeout time.Duration, cfg redlock.Config) *instance {
+	t.Helper()
+	p := new(instance)
+	var nodes []redlock.Node
+	for _, s := range w {
+		link := bubble.NewLink(s)
+		p.links = append(p.links, link)
+		nodes = append(nodes, link.Client(t, withReadTimeout(timeout)))
+	}
+	p.Manager = manager(t, nodes, cfg)
+	return p
+}
+
 // each applies f to all links.
 func (p *instance) each(f func(*bubble.Link)) {
 	for _, l := range p.links {
@@ -93,7 +110,7 @@ func (w world) holding(key string) (n int) {
 func (w world) raiseCounter(t *testing.T, counter string) {
 	t.Helper()
 	for _, s := range w {
-		must(t, s.Set(counter, "1"))
+		must.Succeed(t, s.Set(counter, "1"))
 	}
 }
 
@@ -115,6 +132,13 @@ func manager(t testing.TB, nodes []redlock.Node, cfg redlock.Config) *redlock.Ma
 	}
 	t.Cleanup(func() { _ = m.Close() })
 	return m
+}
+
+// realManager returns a Manager for real servers, whose default OperationTimeout allows for a busy machine.
+func realManager(t testing.TB, nodes []redlock.Node, cfg redlock.Config) *redlock.Manager {
+	t.Helper()
+	cfg.OperationTimeout = cmp.Or(cfg.OperationTimeout, redistest.OperationTimeout)
+	return manager(t, nodes, cfg)
 }
 
 // site is a set of real servers, each behind a proxy.
@@ -152,20 +176,20 @@ func (s *site) clients(t testing.TB, change ...func(*redis.Options)) []redlock.N
 
 func dial(t testing.TB, addr string, change ...func(*redis.Options)) *redis.Client {
 	t.Helper()
-	o := &redis.Options{Addr: addr, ReadTimeout: time.Second}
+	o := &redis.Options{Addr: addr, ReadTimeout: redistest.OperationTimeout}
 	for _, f := range change {
 		f(o)
 	}
 	c := redis.NewClient(o)
 	t.Cleanup(func() { _ = c.Close() })
-	eventually(t, 5*time.Second, "the server answers", func() bool { return c.Ping(context.Background()).Err() == nil })
+	wait.For(t, "the server answers", func() bool { return c.Ping(context.Background()).Err() == nil })
 	return c
 }
 
 // manager returns a Manager that reaches the servers through the proxies.
 func (s *site) manager(t testing.TB, cfg redlock.Config, change ...func(*redis.Options)) *redlock.Manager {
 	t.Helper()
-	return manager(t, s.clients(t, change...), cfg)
+	return realManager(t, s.clients(t, change...), cfg)
 }
 
 // at returns the value of key on server i, or "".
@@ -182,7 +206,7 @@ func (s *site) at(t testing.TB, i int, key string) string {
 func (s *site) awaitOnAll(t testing.TB, key string) string {
 	t.Helper()
 	for i := range s.servers {
-		eventually(t, 10*time.Second, "the lease is on every server", func() bool { return s.at(t, i, key) != "" })
+		wait.For(t, "the lease is on every server", func() bool { return s.at(t, i, key) != "" })
 	}
 	return s.at(t, 0, key)
 }
@@ -190,54 +214,26 @@ func (s *site) awaitOnAll(t testing.TB, key string) string {
 // wantCuts fails the test unless every CutOnReply has been applied.
 func (s *site) wantCuts(t testing.TB) {
 	t.Helper()
-	eventually(t, 5*time.Second, "every proxy has lost its reply", func() bool {
+	wait.For(t, "every proxy has lost its reply", func() bool {
 		return !slices.ContainsFunc(s.proxies, (*redistest.Proxy).WillCut)
 	})
 }
 
-// wantFree fails the test unless key disappears from all servers within the given time, and stays away.
-func (s *site) wantFree(t testing.TB, key string, within time.Duration) {
+// wantFree fails the test unless key is deleted on all servers, and stays away. It extends a key that it finds, so that an expiry
+// cannot pass for a deletion.
+func (s *site) wantFree(t testing.TB, key string) {
 	t.Helper()
-	const awhile = 50 * time.Millisecond
-	seen := time.Now() // the last time that there was something
-	for begin := seen; time.Since(seen) < awhile; time.Sleep(2 * time.Millisecond) {
-		for i := range s.servers {
-			if asked, v := time.Now(), s.at(t, i, key); v != "" {
-				seen = time.Now()
-				if asked.Sub(begin) > within {
-					t.Fatalf("after %v there is something at %q on server %d: %q", within, key, i, v)
-				}
+	lastSeen := time.Now()
+	wait.For(t, key+" is deleted on every server", func() bool {
+		for _, srv := range s.servers {
+			exists, err := srv.Client().Expire(t.Context(), key, time.Hour).Result()
+			must.Succeed(t, err)
+			if exists {
+				lastSeen = time.Now()
 			}
 		}
-	}
-}
-
-func eventually(t testing.TB, within time.Duration, what string, ok func() bool) {
-	t.Helper()
-	for begin := time.Now(); ; time.Sleep(pauseAfter(time.Since(begin))) {
-		late := time.Since(begin) > within // before the look, which a busy machine can interrupt for long
-		if ok() {
-			return
-		}
-		if late {
-			t.Fatalf("after %v it is not so that %s", within, what)
-		}
-	}
-}
-
-// pauseAfter returns the time between two looks. A wait of many seconds should not send thousands of commands.
-func pauseAfter(waited time.Duration) time.Duration {
-	if waited < time.Second {
-		return 2 * time.Millisecond
-	}
-	return 20 * time.Millisecond
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+		return time.Since(lastSeen) > 50*time.Millisecond
+	})
 }
 
 // mustRelease releases a lease, and fails the test unless a majority has confirmed. On a busy machine another node may answer
@@ -252,7 +248,7 @@ func mustReleaseUnder(ctx context.Context, t testing.TB, l *redlock.Lock) {
 	err := l.Unlock(ctx)
 	var q *redlock.QuorumError
 	if !errors.As(err, &q) || q.Unwrap() != nil {
-		must(t, err)
+		must.Succeed(t, err)
 		return
 	}
 	for _, e := range q.NodeErrors {
@@ -260,6 +256,13 @@ func mustReleaseUnder(ctx context.Context, t testing.TB, l *redlock.Lock) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// bounded returns a context that ends after wait.Timeout.
+func bounded(t testing.TB) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
+	t.Cleanup(cancel)
+	return ctx
 }
 
 // wantIs fails the test unless err is want.

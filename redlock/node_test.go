@@ -10,7 +10,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -57,12 +59,7 @@ func startFor(t *testing.T, kind string) *redistest.Server {
 	if !strings.Contains(kind, "cluster") {
 		return redistest.Start(t)
 	}
-	s := redistest.Start(t, redistest.WithArgs("--cluster-enabled", "yes"))
-	must(t, s.Client().Do(t.Context(), "CLUSTER", "ADDSLOTSRANGE", 0, 16383).Err())
-	eventually(t, 20*time.Second, "the cluster is up", func() bool {
-		return strings.Contains(s.Client().ClusterInfo(t.Context()).Val(), "cluster_state:ok")
-	})
-	return s
+	return redistest.StartClusterOfOne(t)
 }
 
 func TestEveryKindOfNode(t *testing.T) {
@@ -70,7 +67,7 @@ func TestEveryKindOfNode(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			srv := startFor(t, kind)
 			proxy := redistest.NewProxy(t, srv.Addr())
-			m := manager(t, []redlock.Node{node(t, srv, proxy.Addr())}, redlock.Config{RetryDelay: 20 * time.Millisecond})
+			m := realManager(t, []redlock.Node{node(t, srv, proxy.Addr())}, redlock.Config{RetryDelay: 20 * time.Millisecond})
 			t.Run("a lease lives", func(t *testing.T) { testLifeOfALease(t, m) })
 			t.Run("a lost reply is no contention", func(t *testing.T) { lostReplyIsNoContention(t, m, srv, proxy) })
 		})
@@ -82,7 +79,7 @@ func testLifeOfALease(t *testing.T, m *redlock.Manager) {
 	key := "{" + redistest.Key(t) + "}"
 	opts := []redlock.LockOption{redlock.WithFencingToken(key + "f"), redlock.WithMetadata("m"), redlock.WithAutoRenew(time.Second)}
 	a, b := m.NewLock(key, opts...), m.NewLock(key, opts...)
-	must(t, a.TryLock(ctx))
+	must.Succeed(t, a.TryLock(ctx))
 	wantIs(t, b.TryLock(ctx), redlock.ErrNotAcquired)
 	if h, held, err := m.Holder(ctx, key); !held || err != nil || h.FencingToken != 1 || h.Metadata != "m" || h.TTL < 20*time.Second {
 		t.Errorf("Holder says %+v, %v, %v", h, held, err)
@@ -90,8 +87,8 @@ func testLifeOfALease(t *testing.T, m *redlock.Manager) {
 	if ttl, err := m.TTL(ctx, key); err != nil || ttl < 20*time.Second {
 		t.Errorf("TTL says %v, %v", ttl, err)
 	}
-	must(t, a.Extend(ctx, time.Minute))
-	got := wait(t, b)
+	must.Succeed(t, a.Extend(ctx, time.Minute))
+	got := startWaiter(t, b)
 	time.Sleep(50 * time.Millisecond)
 	mustRelease(t, a)
 	awaitAcquired(t, got, 10*time.Second)
@@ -116,7 +113,7 @@ func lostReplyIsNoContention(t *testing.T, m *redlock.Manager, srv *redistest.Se
 		if err == nil {
 			mustRelease(t, l)
 		}
-		eventually(t, 2*time.Second, "the key is gone", func() bool { return srv.Client().Exists(t.Context(), key).Val() == 0 })
+		(&site{servers: []*redistest.Server{srv}}).wantFree(t, key)
 	}
 }
 
@@ -124,34 +121,34 @@ func lostReplyIsNoContention(t *testing.T, m *redlock.Manager, srv *redistest.Se
 func TestKeysInTwoSlotsAreAnErrorAtOnce(t *testing.T) {
 	t.Parallel()
 	srv := startFor(t, "cluster")
-	m := manager(t, []redlock.Node{cluster(t, srv, srv.Addr())}, redlock.Config{RetryDelay: time.Minute})
+	m := realManager(t, []redlock.Node{cluster(t, srv, srv.Addr())}, redlock.Config{RetryDelay: time.Hour})
 	begin := time.Now()
-	err := m.NewLock("{a}", redlock.WithFencingToken("{b}")).TryLock(t.Context())
+	err := m.NewLock("{a}", redlock.WithFencingToken("{b}")).TryLock(bounded(t))
 	if err == nil || !strings.Contains(err.Error(), "CROSSSLOT") {
 		t.Errorf("error is %v", err)
 	}
-	if d := time.Since(begin); d > 10*atOnce {
+	if d := time.Since(begin); d > wait.Timeout {
 		t.Errorf("it took %v to say so", d)
 	}
 }
 
 func TestKeyOfAnotherTypeIsNamedAndLeftAlone(t *testing.T) {
 	onRealServers(t, func(t *testing.T, s *site) {
-		m := s.manager(t, redlock.Config{RetryDelay: time.Minute})
+		m := s.manager(t, redlock.Config{RetryDelay: time.Hour})
 		for i, opts := range [][]redlock.LockOption{{}, {redlock.WithMetadata("m")}} {
 			// Given lists at the lease's key,
 			key := fmt.Sprint(redistest.Key(t), i)
 			for _, srv := range s.servers {
-				must(t, srv.Client().RPush(t.Context(), key, "x").Err())
+				must.Succeed(t, srv.Client().RPush(t.Context(), key, "x").Err())
 			}
 			l := m.NewLock(key, opts...)
 			for name, acquire := range map[string]func(context.Context) error{"TryLock": l.TryLock, "Lock": l.Lock} {
 				// when it is acquired,
 				begin := time.Now()
-				err := acquire(t.Context())
+				err := acquire(bounded(t))
 				// then the error names the problem at once,
 				wantIs(t, err, redlock.ErrNotAcquired)
-				if !strings.Contains(err.Error(), "WRONGTYPE") || time.Since(begin) > 10*atOnce {
+				if !strings.Contains(err.Error(), "WRONGTYPE") || time.Since(begin) > wait.Timeout {
 					t.Errorf("%s: after %v, error %v", name, time.Since(begin), err)
 				}
 			}

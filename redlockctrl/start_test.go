@@ -13,10 +13,9 @@ import (
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
-
-const patience = 20 * time.Second // for what must happen, on a busy machine
 
 // replica is a manager without an API server.
 type replica struct {
@@ -27,7 +26,7 @@ type replica struct {
 
 func newReplica(t *testing.T, s *redistest.Server, c Config) replica {
 	t.Helper()
-	c.Durable, c.Redis = true, connect.Config{Addresses: []string{s.Addr()}, Manager: redlock.Config{OperationTimeout: 5 * time.Second}}
+	c.Durable, c.Redis = true, connect.Config{Addresses: []string{s.Addr()}, Manager: redlock.Config{OperationTimeout: redistest.OperationTimeout}}
 	o := options()
 	o.LeaseDuration, o.RetryPeriod = ptr.To(3*time.Second), ptr.To(100*time.Millisecond)
 	mgr, err := c.NewManager(noCluster, o)
@@ -51,19 +50,10 @@ func receive[T any](t *testing.T, from <-chan T) (value T) {
 	t.Helper()
 	select {
 	case value = <-from:
-	case <-time.After(patience):
-		t.Fatalf("nothing has come within %v", patience)
+	case <-time.After(wait.Timeout):
+		t.Fatalf("nothing has come within %v", wait.Timeout)
 	}
 	return value
-}
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("it did not happen within %v that %s", patience, what)
-		}
-	}
 }
 
 func (r replica) releasedEpoch() float64 {
@@ -87,8 +77,8 @@ func TestStartReturnsAfterALossAndKeepsTheLeaseFromOthersWhileWorkRuns(t *testin
 		t.Fatal(err)
 	}
 	receive(t, a.start().Elected())
-	s.Client().Del(t.Context(), "{ns/id}:lease")
 	deleted := time.Now()
+	s.Client().Del(t.Context(), "{ns/id}:lease")
 	b := newReplica(t, s, Config{}).start()
 	if err := receive(t, a.stopped); !errors.Is(err, election.ErrLost) {
 		t.Errorf("Start returns %v", err)
@@ -112,7 +102,7 @@ func TestLeaderStepsDownForAHigherPriorityWhichReportsTheRelease(t *testing.T) {
 	if err := receive(t, a.stopped); !errors.Is(err, election.ErrSteppedDown) {
 		t.Errorf("Start returns %v", err)
 	}
-	eventually(t, "the next leader reports the release", func() bool { return b.releasedEpoch() == 1 })
+	wait.For(t, "the next leader reports the release", func() bool { return b.releasedEpoch() == 1 })
 }
 
 func TestSecondStartFailsAndLeavesTheFirstAlone(t *testing.T) {

@@ -6,19 +6,20 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
 func TestDoctorKeepsTLSInTheAddressOfACluster(t *testing.T) {
 	certificates := redistest.NewCertificates(t)
-	address := startClusterOfOne(t, redistest.WithTLS(certificates)).Addr()
+	address := redistest.StartClusterOfOne(t, redistest.WithTLS(certificates)).Addr()
 	ca, cert, key := certificates.ClientFiles()
 	followAdvice(t, []string{"--redis", "rediss://" + address}, "--redis=rediss-cluster://"+address+" --volatile",
 		"--ca", ca, "--cert", cert, "--key", key)
 }
 
 func TestDoctorOffersOnlyWhatTheServerHas(t *testing.T) {
-	cluster := startClusterOfOne(t)
+	cluster := redistest.StartClusterOfOne(t)
 	at := func(traits redistest.Traits) []string {
 		return []string{"--redis", "redis-cluster://" + redistest.NewService(t, cluster, traits).Addr(), "--volatile"}
 	}
@@ -31,7 +32,7 @@ func TestDoctorOffersOnlyWhatTheServerHas(t *testing.T) {
 	wantNone(t, examine(t, at(redistest.Traits{Missing: []string{"INFO"}}), 0, "has no INFO", "cannot tell which server answers"), "+info")
 	wantNone(t, examine(t, at(redistest.Traits{NotInScripts: []string{"TIME"}}), 0, "shards do not work"), "+time")
 
-	check(t, cluster.Client().ACLSetUser(t.Context(), "default", "-wait").Err())
+	must.Succeed(t, cluster.Client().ACLSetUser(t.Context(), "default", "-wait").Err())
 	examine(t, at(withTwoReplicas(redistest.Traits{})), exitFailure, "\n  --volatile\n", "+wait for the Redis user")
 }
 

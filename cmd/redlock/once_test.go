@@ -15,7 +15,9 @@ import (
 	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // machines run one job, which adds its epoch to a file.
@@ -44,7 +46,7 @@ const untilFinished = `until [ -e "$0.finished" ]; do sleep 0.01; done`
 
 func (m machines) finish() {
 	m.t.Helper()
-	check(m.t, os.WriteFile(m.file+".finished", nil, 0o600))
+	must.Succeed(m.t, os.WriteFile(m.file+".finished", nil, 0o600))
 }
 
 // wantRuns checks how often the job has run.
@@ -119,38 +121,34 @@ func TestRunIsStoredWhenRedisIsBack(t *testing.T) {
 func TestSignalEndsRunWhileRedisIsDownAfterTheCommand(t *testing.T) {
 	s := redistest.Start(t)
 	m := newMachines(t, []string{s.Addr()}, untilFinished)
-	c := m.start("--lease-duration", "40s")
+	c := m.start("--lease-duration", "1h")
 	c.await("the job", func() bool { _, err := os.Stat(m.file); return err == nil })
 	s.Kill()
 	m.finish()
 	time.Sleep(time.Second) // for the command to end: if it is slower, it gets the first signal
-	begin := time.Now()
-	for !c.ended() && time.Since(begin) < 10*time.Second {
+	c.await("the end", func() bool {
 		_ = c.Signal(syscall.SIGTERM)
-		time.Sleep(100 * time.Millisecond)
-	}
-	if !c.ended() {
-		t.Error("redlock continues after many signals")
-	}
+		return c.ended()
+	})
 }
 
 func TestCommandSkipsATickThatAJobInGoHasRun(t *testing.T) {
 	addr := redistest.Single(t)
 	m := newMachines(t, []string{addr}, "")
 	conn, err := connect.To(addr)
-	check(t, err)
+	must.Succeed(t, err)
 	defer conn.Close()
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	ctx, stop := context.WithTimeout(t.Context(), wait.Timeout)
 	defer stop()
 	jobs, err := cronjob.New(cronjob.Config{Manager: conn.Manager}, cronjob.Job{
 		Name: m.args[1], Schedule: cronjob.Every(500 * time.Millisecond),
 		Run: func(context.Context, time.Time, uint64) error { stop(); return nil },
 	})
-	check(t, err)
-	check(t, jobs.Run(ctx))
+	must.Succeed(t, err)
+	must.Succeed(t, jobs.Run(ctx))
 	key := candidate.KeysOf("", m.args[1]).LastRun
 	before, err := runs.Read(t.Context(), conn.Manager, key)
-	check(t, err)
+	must.Succeed(t, err)
 
 	if code := m.start().code(); code != 0 {
 		t.Errorf("exit code %d", code)
@@ -163,7 +161,7 @@ func TestCommandSkipsATickThatAJobInGoHasRun(t *testing.T) {
 	}
 	m.wantRuns(1)
 	after, err := runs.Read(t.Context(), conn.Manager, key)
-	if check(t, err); !after.Through.Equal(before.Next) {
+	if must.Succeed(t, err); !after.Through.Equal(before.Next) {
 		t.Errorf("the ticks count from %v, want %v", after.Through, before.Next)
 	}
 }

@@ -11,13 +11,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
 // startSidecar starts a sidecar process that leads, and returns its stream of events.
 func startSidecar(t *testing.T, name, redis string) (c *child, events *bufio.Scanner, closeStream func()) {
 	t.Helper()
-	c = start(t, "", "sidecar", name, "--redis", redis, "--listen", "127.0.0.1:0", "--log-format", "json")
+	c = start(t, "", "sidecar", name, "--redis", redis, "--listen", "127.0.0.1:0", "--log-format", "json", "--done-timeout", "1h")
 	var serving struct{ Address string }
 	c.await("its address", func() bool {
 		for text := range strings.Lines(c.stderr.String()) {
@@ -52,16 +53,15 @@ func awaitEvent(t *testing.T, events *bufio.Scanner, state string) {
 func TestSidecarThatWaitsForItsWorkEndsAtTheSecondSignal(t *testing.T) {
 	for _, first := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP} {
 		c, events, _ := startSidecar(t, strings.ToLower(redistest.Key(t)), redistest.Single(t))
-		check(t, c.Signal(first))
+		must.Succeed(t, c.Signal(first))
 		awaitEvent(t, events, "stopping")
-		begin := time.Now()
 		go func() {
 			for c.Signal(syscall.SIGTERM) == nil { // again, because at first it may not have restored the default of the signals
 				time.Sleep(100 * time.Millisecond)
 			}
 		}()
-		if code := c.code(); code != -1 || time.Since(begin) > 10*time.Second { // -1: ended by the signal
-			t.Errorf("exit code %d after %v", code, time.Since(begin))
+		if code := c.code(); code != -1 { // -1: ended by the signal
+			t.Errorf("exit code %d", code)
 		}
 	}
 }
@@ -70,13 +70,13 @@ func TestSidecarThatWaitsForItsWorkEndsAtTheSecondSignal(t *testing.T) {
 func TestSidecarReleasesTheLeaseAtAHangUp(t *testing.T) {
 	name, redis := strings.ToLower(redistest.Key(t)), redistest.Single(t)
 	c, events, closeStream := startSidecar(t, name, redis)
-	check(t, c.Signal(syscall.SIGHUP))
+	must.Succeed(t, c.Signal(syscall.SIGHUP))
 	awaitEvent(t, events, "stopping")
 	closeStream()
 	if code := c.code(); code != 0 {
 		t.Errorf("exit code %d: %s", code, c.stderr.String())
 	}
-	if status := succeed(t, "status", name, "--redis", redis, "-o", "json"); !strings.Contains(status, `"identity": ""`) {
+	if status := succeed(t, "status", name, "--redis", redis, "-o", "json", "--done-timeout", "1h"); !strings.Contains(status, `"identity": ""`) {
 		t.Errorf("afterwards the status is %s", status)
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -59,7 +60,12 @@ type server struct {
 
 func newServer(t *testing.T, rules []string, opts ...redistest.Option) *server {
 	t.Helper()
-	s := redistest.Start(t, opts...)
+	return restrict(t, redistest.Start(t, opts...), rules)
+}
+
+// restrict replaces the default user of s by an admin and a user with the rules.
+func restrict(t *testing.T, s *redistest.Server, rules []string) *server {
+	t.Helper()
 	ctx := t.Context()
 	if err := s.Client().ACLSetUser(ctx, "admin", "on", ">admin", "allkeys", "allchannels", "allcommands").Err(); err != nil {
 		t.Fatal(err)
@@ -145,10 +151,8 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 			s := newServer(t, slices.Delete(slices.Clone(rules), i, i+1))
 			_ = fenced(t, s)
 			// UNSUBSCRIBE is sent in the background.
-			for deadline := time.Now().Add(5 * time.Second); len(s.refused(t)) == 0; time.Sleep(time.Millisecond) {
-				if time.Now().After(deadline) {
-					t.Fatal("nothing is refused without it")
-				}
+			if !wait.Until(wait.Timeout, func() bool { return len(s.refused(t)) > 0 }) {
+				t.Fatal("nothing is refused without it")
 			}
 		})
 	}
@@ -372,10 +376,8 @@ func handOver(t *testing.T, s *server, candidate func(string, leaderelection.Lea
 	if _, err := start("second"); err != nil {
 		return err
 	}
-	for deadline := time.Now().Add(5 * time.Second); s.waiters(t.Context()) == 0; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("nobody listens for the release")
-		}
+	if !wait.Until(wait.Timeout, func() bool { return s.waiters(t.Context()) > 0 }) {
+		t.Fatal("nobody listens for the release")
 	}
 	time.Sleep(500 * time.Millisecond) // some renewals
 	stop()

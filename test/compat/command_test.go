@@ -13,9 +13,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // command returns a command line of a version, for the Redis of the journal.
@@ -28,7 +29,7 @@ func (j *journal) command(ctx context.Context, v version, args ...string) *exec.
 // run runs a command line that must succeed, and returns its output.
 func (j *journal) run(v version, args ...string) string {
 	j.t.Helper()
-	ctx, cancel := context.WithTimeout(j.t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(j.t.Context(), wait.Timeout)
 	defer cancel()
 	cmd := j.command(ctx, v, args...)
 	cmd.Stderr = j.t.Output()
@@ -59,7 +60,7 @@ type status struct {
 
 func (j *journal) status(v version, name string) (s status) {
 	j.t.Helper()
-	check(j.t, json.Unmarshal([]byte(j.run(v, "status", name, "-o", "json")), &s))
+	must.Succeed(j.t, json.Unmarshal([]byte(j.run(v, "status", name, "-o", "json")), &s))
 	return s
 }
 
@@ -70,7 +71,7 @@ func (j *journal) history(v version) (lines []string) {
 		Epoch            int
 		Identity, Reason string
 	}
-	check(j.t, json.Unmarshal([]byte(j.run(v, "history", controller, "-o", "json")), &terms))
+	must.Succeed(j.t, json.Unmarshal([]byte(j.run(v, "history", controller, "-o", "json")), &terms))
 	for _, term := range terms {
 		lines = append(lines, strings.TrimSpace(fmt.Sprintln(term.Epoch, term.Identity, term.Reason)))
 	}
@@ -82,7 +83,7 @@ func usage(t *testing.T, v version) (all []string) {
 	t.Helper()
 	find := func(pattern string, args ...string) [][]string {
 		help, err := exec.Command(v.path("command"), append(args, "--help")...).Output()
-		check(t, err)
+		must.Succeed(t, err)
 		return regexp.MustCompile(pattern).FindAllStringSubmatch(string(help), -1)
 	}
 	for _, sub := range find(`(?m)^  ([a-z][a-z-]*) +[A-Z]`) {

@@ -202,7 +202,7 @@ func (r *replica) signal(sig syscall.Signal) {
 // exit waits for the end, and returns nil if the exit code is 0.
 func (r *replica) exit(within time.Duration) error {
 	r.d.t.Helper()
-	wait.For(r.d.t, within, r.name+" exits", r.HasExited)
+	wait.Within(r.d.t, within, r.name+" exits", r.HasExited)
 	return r.Err()
 }
 
@@ -241,14 +241,14 @@ func (d *deployment) terms() (all []replicaTerm) {
 // term waits for the nth term.
 func (d *deployment) term(n int) replicaTerm {
 	d.t.Helper()
-	eventually(d.t, "term "+strconv.Itoa(n)+" begins", func() bool { return len(d.terms()) >= n })
+	wait.For(d.t, "term "+strconv.Itoa(n)+" begins", func() bool { return len(d.terms()) >= n })
 	return d.terms()[n-1]
 }
 
 // awaitStamp waits until cm has the epoch.
 func (d *deployment) awaitStamp(cm *corev1.ConfigMap, epoch uint64) {
 	d.t.Helper()
-	eventually(d.t, "the object has epoch "+strconv.FormatUint(epoch, 10), func() bool {
+	wait.For(d.t, "the object has epoch "+strconv.FormatUint(epoch, 10), func() bool {
 		if err := d.api.Get(d.t.Context(), client.ObjectKeyFromObject(cm), cm); err != nil {
 			d.t.Fatal(err)
 		}
