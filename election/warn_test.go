@@ -12,6 +12,9 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/internal/testkit/defaultlog"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
+	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -123,5 +126,18 @@ func TestProgramThatAsksForAnEpochOnRedlockIsToldOnceOfQuorumFencing(t *testing.
 		cfg.QuorumFencing = true
 		leadFor(t, time.Second, cfg)
 		log.Want(2, "set Config.QuorumFencing")
+	})
+}
+
+// Only a real server answers a long command without a login with another error than NOAUTH.
+func TestLeadWarnsOfAMissingPassword(t *testing.T) {
+	log, server := defaultlog.Record(t), redistest.Start(t)
+	must.Succeed(t, server.Client().ConfigSet(t.Context(), "requirepass", "right").Err())
+	client := redis.NewClient(&redis.Options{Addr: server.Addr()})
+	defer client.Close()
+	cfg := configWithoutLogger(t, client)
+	wait.For(t, "Lead blames the password", func() bool {
+		leadFor(t, time.Second/2, cfg)
+		return log.Has("Redis refuses")
 	})
 }

@@ -42,6 +42,8 @@ var imports = map[string]string{
 	"handler":        "sigs.k8s.io/controller-runtime/pkg/handler",
 	"leaderelection": "k8s.io/client-go/tools/leaderelection",
 	"kubernetes":     "k8s.io/client-go/kubernetes",
+	"klog":           "k8s.io/klog/v2",
+	"metricsserver":  "sigs.k8s.io/controller-runtime/pkg/metrics/server",
 	"log":            "log",
 	"metav1":         "k8s.io/apimachinery/pkg/apis/meta/v1",
 	"rand":           "crypto/rand",

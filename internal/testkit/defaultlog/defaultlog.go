@@ -35,6 +35,13 @@ func (l *Log) Write(line []byte) (int, error) {
 	return l.text.Write(line)
 }
 
+// Has reports whether a line contains part.
+func (l *Log) Has(part string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return strings.Contains(l.text.String(), part)
+}
+
 // Want fails the test unless exactly n lines contain part. Every line contains "".
 func (l *Log) Want(n int, part string) {
 	l.tb.Helper()

@@ -90,7 +90,7 @@ var refusals = []string{
 	"NOSCRIPT", "NOAUTH", "NOPERM", "WRONGPASS", "MOVED", "ASK", "TRYAGAIN", "CROSSSLOT", "READONLY", "LOADING",
 	"MASTERDOWN", "CLUSTERDOWN", "OOM", "MISCONF", "NOREPLICAS", "BUSY", "WRONGTYPE", wire.BadCounter,
 	"ERR unknown command", "ERR syntax error", "ERR invalid expire time", "ERR wrong number of arguments",
-	"ERR max number of clients reached", "ERR This instance has cluster support disabled",
+	"ERR max number of clients reached", "ERR This instance has cluster support disabled", unauthenticatedLength,
 }
 
 // isRefusal reports whether err is one of the refusals.
@@ -136,7 +136,12 @@ func isForbiddenInScript(err error) bool {
 }
 
 // IsUnauthenticated reports whether the server refused the client's password, perhaps only while it is being changed.
-func IsUnauthenticated(err error) bool { return hasCode(err, "NOAUTH") || hasCode(err, "WRONGPASS") }
+func IsUnauthenticated(err error) bool {
+	return hasCode(err, "NOAUTH") || hasCode(err, "WRONGPASS") || hasCode(err, unauthenticatedLength)
+}
+
+// unauthenticatedLength replaces NOAUTH for a long command, such as one of our scripts.
+const unauthenticatedLength = "ERR Protocol error: unauthenticated"
 
 // UseClusterClient is the advice for a client of one server that has met a Cluster.
 const UseClusterClient = "begin its address with redis-cluster:// (rediss-cluster:// for TLS), or make its client with redis.NewClusterClient"
