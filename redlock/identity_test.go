@@ -129,7 +129,7 @@ func TestRedisWithoutPersistenceIsLoggedOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var lines atomic.Int32
 			log := funcr.New(func(_, line string) {
-				if strings.Contains(line, "set Config.Volatile") {
+				if strings.Contains(line, "set redlock.Config.Volatile") {
 					lines.Add(1)
 				}
 			}, funcr.Options{})
