@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
@@ -39,6 +40,12 @@ func TestMain(m *testing.M) {
 	_ = flag.Set("test.parallel", "6")
 	dialing := goleak.IgnoreAnyFunction("github.com/redis/go-redis/v9/internal/pool.(*ConnPool).tryDial") // ends within a second
 	goleak.VerifyTestMain(m, dialing)
+}
+
+// unsetTimeout removes the REDLOCK_TIMEOUT of TestMain until the test ends.
+func unsetTimeout(t *testing.T) {
+	t.Setenv("REDLOCK_TIMEOUT", "")
+	must.Succeed(t, os.Unsetenv("REDLOCK_TIMEOUT"))
 }
 
 // runLine runs a command line to its end.

@@ -1,13 +1,11 @@
 package main
 
 import (
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 
-	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -64,8 +62,7 @@ func TestCommandLineChoosesBetweenRedisAndEmbedded(t *testing.T) {
 }
 
 func TestBadSettingsAreNamedAndNotQuoted(t *testing.T) {
-	t.Setenv("REDLOCK_TIMEOUT", "") // restores the value of TestMain, which would override the files
-	must.Succeed(t, os.Unsetenv("REDLOCK_TIMEOUT"))
+	unsetTimeout(t) // The variable would override the files.
 	for _, c := range []struct{ variable, value, file, want string }{
 		{variable: "REDLOCK_TIMEOUT", value: "tulip", want: "REDLOCK_TIMEOUT"},
 		{variable: "REDLOCK_REDIS", value: "redis://a:%tulip@b", want: "--redis"},

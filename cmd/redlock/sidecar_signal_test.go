@@ -76,7 +76,7 @@ func TestSidecarReleasesTheLeaseAtAHangUp(t *testing.T) {
 	if code := c.code(); code != 0 {
 		t.Errorf("exit code %d: %s", code, c.stderr.String())
 	}
-	if status := succeed(t, "status", name, "--redis", redis, "-o", "json", "--done-timeout", "1h"); !strings.Contains(status, `"identity": ""`) {
+	if status := succeed(t, "status", name, "--redis", redis, "-o", "json"); !strings.Contains(status, `"identity": ""`) {
 		t.Errorf("afterwards the status is %s", status)
 	}
 }

@@ -31,6 +31,7 @@ func TestCommandThatASignalEndsSaysNothing(t *testing.T) {
 
 // TestFrozenNodeOfThreeDelaysNothingForLong stops a node, so that it accepts connections and does not answer.
 func TestFrozenNodeOfThreeDelaysNothingForLong(t *testing.T) {
+	unsetTimeout(t)
 	servers := redistest.StartN(t, 3)
 	args := []string{"status", "job"}
 	for _, s := range servers {
