@@ -116,7 +116,7 @@ func (w *worker) reportNoRecord(job *version, created time.Time) {
 		log = log.WithValues("previousTick", tick)
 	}
 	log.Info("Redis has no record of the job, so it counts as new and catches up no earlier tick",
-		"remedy", "if the job is not new, give Redis a volume, and make up for a missed tick with redlock trigger")
+		"remedy", "if the job is not new, give Redis a volume, and use redlock trigger unless the previous tick has run")
 }
 
 func (w *worker) reportMissed(reason error, ticks int, latest time.Time) {
