@@ -19,7 +19,8 @@ printf 'module example.com/operator\ngo 1.25.0\nrequire sigs.k8s.io/controller-r
 printf 'require github.com/redis/go-redis/v9 v9.20.1\n' >>go.mod
 printf 'package main\nimport _ "github.com/redis/go-redis/v9"\n' >cache.go
 go mod tidy
-pins() { { grep -E '^(go|toolchain) ' go.mod; go list -e -m -f '{{.Path}} {{.Version}}' all; } | sort; }
+# The modules under golang.org/x may move, because the library requires versions without known vulnerabilities.
+pins() { { grep -E '^(go|toolchain) ' go.mod; go list -e -m -f '{{.Path}} {{.Version}}' all; } | grep -v '^golang.org/x/' | sort; }
 pins >"$work/pins"
 
 adopt() (
