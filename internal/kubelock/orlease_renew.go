@@ -74,6 +74,9 @@ func (t *orLeaseTerm) renewOn(isDue signal, renew func()) {
 // Extend renews the term in both stores, again and again, until a confirmation counts or ctx ends.
 func (t *orLeaseTerm) Extend(ctx context.Context, _ time.Duration) error {
 	validUntil, leaseUntil := t.ValidUntil(), t.leaseValidUntil()
+	// The term is at risk, so it must not miss a moment in which a store works. The pause is shorter than the call, whatever the
+	// RetryPeriod is.
+	pause := min(t.store.cfg.RetryPeriod, callTimeout(t.term.LeaseDuration())) / 2
 	retry := time.NewTimer(0)
 	defer retry.Stop()
 	for {
@@ -81,7 +84,7 @@ func (t *orLeaseTerm) Extend(ctx context.Context, _ time.Duration) error {
 		case <-retry.C:
 			t.renewers.leaseIsDue.send()
 			t.renewers.redisIsDue.send()
-			retry.Reset(t.store.cfg.RetryPeriod / 2) // The term is at risk, so it must not miss a moment in which the server works.
+			retry.Reset(pause)
 		case <-t.renewers.hasResult:
 			if t.Held() && (t.ValidUntil().After(validUntil) || t.leaseValidUntil().After(leaseUntil)) {
 				return nil
