@@ -42,7 +42,7 @@ func (e *Elector) campaign(ctx context.Context, w *redlock.Watch) (*term, error)
 	}
 	switch {
 	case c.won != nil:
-		e.noteVacancy() // which nobody has read after a release
+		e.recordVacancy() // which nobody has read after a release
 		return newTerm(c.won), nil
 	case ctx.Err() != nil:
 		return nil, nil
@@ -64,7 +64,7 @@ func (c *campaign) read() state {
 	if !c.candidate.Health.Passing() {
 		return c.unhealthy
 	}
-	h, err := c.noteRead(c.candidate.Contend(c.ctx, c.cfg.LeaseDuration))
+	h, err := c.recordRead(c.candidate.Contend(c.ctx, c.cfg.LeaseDuration))
 	switch {
 	case err != nil:
 		return c.wait(candidate.RetryAfter(c.cfg.RetryPeriod), err)
@@ -95,7 +95,7 @@ func (c *campaign) race() state {
 	case err == nil:
 		return nil
 	case candidate.IsTaken(err):
-		c.noteResult(c.ctx, nil)
+		c.recordResult(c.ctx, nil)
 		return c.read
 	default:
 		return c.refused(took, err)
@@ -116,7 +116,7 @@ func (c *campaign) refused(took time.Duration, err error) state {
 	case candidate.IsSplit(err) && c.collisions < maxSplits:
 		return c.sleep(c.collisions.Next(took, period)) // the releases of the other candidates would wake all at once
 	case c.Err() != nil:
-		c.noteResult(c.ctx, err)
+		c.recordResult(c.ctx, err)
 		return c.sleep(candidate.RetryAfter(period)) // the release of this very attempt may wake it
 	default:
 		return c.wait(candidate.RetryAfter(period), err)
@@ -125,7 +125,7 @@ func (c *campaign) refused(took time.Duration, err error) state {
 
 // wait notes the result of the last step, and waits for d, or until the lease changes.
 func (c *campaign) wait(d time.Duration, result error) state {
-	c.noteResult(c.ctx, result)
+	c.recordResult(c.ctx, result)
 	switch c.err = c.watch.Wait(c.ctx, d); {
 	case c.err != nil:
 		return nil
@@ -162,8 +162,8 @@ func (c *campaign) attempt() (took time.Duration, err error) {
 	return time.Since(begin), err
 }
 
-// noteResult logs when attempts begin to fail, and when they succeed again. An attempt that ended with ctx is neither.
-func (e *Elector) noteResult(ctx context.Context, err error) {
+// recordResult logs when attempts begin to fail, and when they succeed again. An attempt that ended with ctx is neither.
+func (e *Elector) recordResult(ctx context.Context, err error) {
 	if ctx.Err() != nil {
 		return
 	}

@@ -31,8 +31,8 @@ func (e *Elector) observeUntil(ctx context.Context, w *redlock.Watch, until cont
 	defer cancel()
 	defer context.AfterFunc(until, cancel)()
 	err := candidate.Follow(ctx, w, e.cfg.LeaseDuration, e.cfg.RetryPeriod, func() (candidate.Holder, error) {
-		h, err := e.noteRead(e.candidate.Read(ctx, e.cfg.LeaseDuration))
-		e.noteResult(ctx, err)
+		h, err := e.recordRead(e.candidate.Read(ctx, e.cfg.LeaseDuration))
+		e.recordResult(ctx, err)
 		return h, err
 	})
 	if until.Err() != nil {
@@ -41,20 +41,20 @@ func (e *Elector) observeUntil(ctx context.Context, w *redlock.Watch, until cont
 	return err
 }
 
-// noteRead notes the result of a read of the lease, and returns it.
-func (e *Elector) noteRead(h candidate.Holder, err error) (candidate.Holder, error) {
+// recordRead records the result of a read of the lease, and returns it.
+func (e *Elector) recordRead(h candidate.Holder, err error) (candidate.Holder, error) {
 	switch {
 	case err != nil:
 	case !h.Held() || e.candidate.IsOwn(h): // its own lease is being released, or expires
-		e.noteVacancy()
+		e.recordVacancy()
 	default:
-		e.noteLeader(h)
+		e.recordLeader(h)
 	}
 	return h, err
 }
 
-// noteLeader notes that h leads, which may be this candidate.
-func (e *Elector) noteLeader(h candidate.Holder) {
+// recordLeader records that h leads, which may be this candidate.
+func (e *Elector) recordLeader(h candidate.Holder) {
 	e.notifier.notify(leaderOf(h))
 	e.warner.RecordEpoch(h.Epoch)
 	if e.candidate.RecordLeader(h) {
@@ -62,5 +62,5 @@ func (e *Elector) noteLeader(h candidate.Holder) {
 	}
 }
 
-// noteVacancy notes that nobody leads.
-func (e *Elector) noteVacancy() { e.notifier.notify(Leader{}) }
+// recordVacancy records that nobody leads.
+func (e *Elector) recordVacancy() { e.notifier.notify(Leader{}) }

@@ -49,8 +49,8 @@ func (e *Elector) lead(ctx context.Context, t *term, work func(context.Context))
 	defer t.LeaveToExpire() // also if a callback panics
 	workCtx := t.Begin(ctx)
 	e.term.Store(t)
-	e.noteResult(ctx, nil)
-	e.noteLeader(t.Holder())
+	e.recordResult(ctx, nil)
+	e.recordLeader(t.Holder())
 	<-t.proclaiming
 	e.logger.Info("Started leading", "epoch", t.Epoch)
 	go t.run(workCtx, work)
@@ -66,7 +66,7 @@ func (e *Elector) lead(ctx context.Context, t *term, work func(context.Context))
 
 	// 3. Stop leading, then give up the lease.
 	lost := t.End()
-	e.noteVacancy()
+	e.recordVacancy()
 	<-t.began // the lease may be lost before the goroutine of the work runs
 	e.cfg.Callbacks.OnStoppedLeading()
 	if lost {

@@ -110,7 +110,7 @@ func (l *Lock) acquireOnce(ctx context.Context, askTTL bool, last error) error {
 		return interruptedError(l.key, err, last)
 	}
 	if v.Verdict() == quorum.Granted && l.hold(t, valid) {
-		l.opts.witness.noteToken(t.fence)
+		l.opts.witness.recordToken(t.fence)
 		if log := m.cfg.Logger.V(1); log.Enabled() {
 			log.Info("Lease acquired", "key", l.key, "fencingToken", t.fence, "validity", valid)
 		}
@@ -199,7 +199,7 @@ func (k *leaseKeys) add(key string) {
 // fenceFloor returns the number that the next fencing token must exceed: that of WithFenceFloor, or the latest token of
 // this Lock if it is higher.
 func (l *Lock) fenceFloor(ctx context.Context) (uint64, error) {
-	last := l.opts.witness.noteToken(l.FencingToken())
+	last := l.opts.witness.recordToken(l.FencingToken())
 	if l.opts.fenceFloor == nil {
 		return last, nil
 	}

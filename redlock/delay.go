@@ -99,7 +99,7 @@ func (l *lease) renewWithoutTimer(c *transport.Command, _ wire.Reply, err error)
 	if err == nil {
 		return false
 	}
-	if !transport.IsSlotMoving(err) && !l.witness.noteForbidden(c.Node, witness.WithRecord, err) {
+	if !transport.IsSlotMoving(err) && !l.witness.recordForbidden(c.Node, witness.WithRecord, err) {
 		return false
 	}
 	c.Again = nil

@@ -74,8 +74,8 @@ func (e *historyEntry) String() string {
 	return e.Load().String()
 }
 
-// noteEnd completes the entry of a term that has just ended. The caller holds Lock.mu.
-func (t *term) noteEnd() {
+// recordEnd completes the entry of a term that has just ended. The caller holds Lock.mu.
+func (t *term) recordEnd() {
 	if t.lease.entry == nil {
 		return
 	}
@@ -95,8 +95,8 @@ func (t *term) noteEnd() {
 	t.lease.entry.Store(&e)
 }
 
-// noteEnding replaces the reason of an entry that has ended, if the candidate has given one. That of a loss stays.
-func (e *historyEntry) noteEnding(ending wire.Ending, isLost bool) {
+// recordEnding replaces the reason of an entry that has ended, if the candidate has given one. That of a loss stays.
+func (e *historyEntry) recordEnding(ending wire.Ending, isLost bool) {
 	if e == nil {
 		return
 	}

@@ -80,8 +80,8 @@ func (x *exchange) change(f func()) {
 	}
 }
 
-// noteReport takes the answer of a node.
-func (x *exchange) noteReport(node int, script *wire.Script, r wire.Report) {
+// recordReport takes the answer of a node.
+func (x *exchange) recordReport(node int, script *wire.Script, r wire.Report) {
 	x.change(func() {
 		if until := time.Now().Add(r.Delay); script == wire.CopyTerm && until.After(x.skippedUntil) {
 			x.skippedUntil = until

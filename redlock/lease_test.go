@@ -180,7 +180,7 @@ func TestReleaseRequestedDuringTheFirstAcquisition(t *testing.T) {
 		l.mu.Unlock()
 		<-acquired
 		requested := <-channel
-		tm.noteReleaseRequest()
+		tm.recordReleaseRequest()
 		select {
 		case <-requested:
 		default:

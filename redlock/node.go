@@ -48,7 +48,7 @@ type peer struct {
 
 func newPeer(m *Manager, index int, client Node) *peer {
 	p := &peer{client: client, index: index}
-	p.listener = notify.NewListener(m.ctx, client, index, func() time.Duration { return p.Patience() }, m.spawn)
+	p.listener = notify.NewListener(m.ctx, client, index, func() time.Duration { return p.AnswerTimeout() }, m.spawn)
 	p.Node = transport.New(client, transport.Options{
 		Timeout: m.cfg.OperationTimeout, ReplicaAcks: m.cfg.ReplicaAcks, Closing: m.ctx, Spawn: m.spawn, ErrClosed: ErrClosed,
 		OnNoAnswer: p.listener.RequestCheck, OnRecovery: p.listener.OnRecovery,

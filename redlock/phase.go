@@ -41,7 +41,7 @@ type answer struct {
 // timeout returns how long the nodes have to answer: the OperationTimeout, or more while one of them is known to be slow.
 func (m *Manager) timeout() (longest time.Duration) {
 	for _, p := range m.peers {
-		longest = max(longest, p.Patience())
+		longest = max(longest, p.AnswerTimeout())
 	}
 	return longest
 }

@@ -39,7 +39,7 @@ func (l *Lock) unlock(ctx context.Context, ending *wire.Ending) error {
 		return failed("release", l.key, ErrNotHeld)
 	}
 	if ending != nil {
-		t.lease.entry.noteEnding(*ending, s == lost)
+		t.lease.entry.recordEnding(*ending, s == lost)
 		l.exchange.change(func() { l.exchange.asked.Rank = ending.Rank })
 	}
 	err := l.release(ctx, t, s)

@@ -97,8 +97,8 @@ type releaseRequest struct {
 	notify chan struct{} // closed if made; nil until ReleaseRequested is called
 }
 
-// noteReleaseRequest records that the answer of a node contains a request.
-func (t *term) noteReleaseRequest() {
+// recordReleaseRequest records that the answer of a node contains a request.
+func (t *term) recordReleaseRequest() {
 	t.l.mu.Lock()
 	defer t.l.mu.Unlock()
 	if t.request.made {

@@ -68,7 +68,7 @@ func (a *renewAttempt) OnReply(c *transport.Command, v any, err error) {
 		}
 	}
 	if v == int64(2) { // renewed, and its release is requested
-		a.t.noteReleaseRequest()
+		a.t.recordReleaseRequest()
 		v = int64(1)
 	}
 	l, yes := a.t.l, v == int64(1)
@@ -91,7 +91,7 @@ func (a *renewAttempt) recordAnswer(c *transport.Command, yes bool, err error) {
 	t, node := a.t, c.Node
 	t.l.mu.Lock()
 	if !t.l.m.peers[node].SentOnce(c) || err != nil && !transport.NotExecuted(err) && !isGuarded(err) {
-		t.noteMayArrive(node, a)
+		t.recordMayArrive(node, a)
 	}
 	a.nodes[node].answered = true
 	if a.unanswered--; a.unanswered == 0 {
@@ -118,8 +118,8 @@ func (a *renewAttempt) recordAnswer(c *transport.Command, yes bool, err error) {
 // the latest was sent. An outage with many attempts needs no more memory than one with a single attempt.
 type lateRenewals map[time.Duration]boottime.Instant
 
-// noteMayArrive records that a may still arrive at a node. The caller holds Lock.mu.
-func (t *term) noteMayArrive(node int, a *renewAttempt) {
+// recordMayArrive records that a may still arrive at a node. The caller holds Lock.mu.
+func (t *term) recordMayArrive(node int, a *renewAttempt) {
 	if t.late == nil {
 		t.late = make([]lateRenewals, len(a.nodes))
 	}

@@ -134,7 +134,7 @@ func (s *settler) settle(leases []*lease) bool {
 	for _, l := range leases {
 		s.release(l, answers)
 	}
-	timer := time.NewTimer(s.node.Patience())
+	timer := time.NewTimer(s.node.AnswerTimeout())
 	defer timer.Stop()
 	for range leases {
 		select {
@@ -155,7 +155,7 @@ func (s *settler) settle(leases []*lease) bool {
 func (s *settler) release(l *lease, answers chan<- bool) {
 	i := s.index
 	create := l.createState(i)
-	c := &transport.Command{Ctx: s.node.Closing, Node: i, SendBefore: time.Now().Add(s.node.Patience())}
+	c := &transport.Command{Ctx: s.node.Closing, Node: i, SendBefore: time.Now().Add(s.node.AnswerTimeout())}
 	l.prepareRelease(c)
 	c.Handler = transport.HandlerFunc(func(_ *transport.Command, v any, err error) {
 		report, _ := wire.ParseReport(v)

@@ -23,7 +23,7 @@ func (l *Lock) Supersede(ctx context.Context, token uint64) error {
 		c.CallScript(wire.Supersede, []wire.Arg{l.keyArg, l.opts.counterKey}, t.lease.tokenArg, token)
 	})
 	if err == nil {
-		t.noteReleaseRequest()
+		t.recordReleaseRequest()
 	}
 	return err
 }

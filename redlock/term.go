@@ -183,7 +183,7 @@ func (t *term) end(s state, why error) bool {
 		return false
 	}
 	t.state, t.endErr = s, why
-	t.noteEnd()
+	t.recordEnd()
 	t.l.m.schedule.Remove(&t.entry)
 	if r := t.renewal; r != nil {
 		r.finish(t, s.cause())

@@ -52,7 +52,7 @@ func (w *Witness) holder(ctx context.Context, ttl time.Duration, x *exchange) (h
 		return Holder{}, false, failed("read", w.key, err)
 	}
 	defer w.leave()
-	highest := w.noteToken(0) // before the read, whose answer may be late
+	highest := w.recordToken(0) // before the read, whose answer may be late
 	s, err := w.m.read(ctx, w.key, x, func(_ *peer, c *transport.Command) {
 		c.Retryable, c.Replicated = true, true
 		w.prepare(c, wire.Read, ttl, "", x)
@@ -62,7 +62,7 @@ func (w *Witness) holder(ctx context.Context, ttl time.Duration, x *exchange) (h
 	}
 	h, held = s.holder()
 	if !x.request().IsSecondary {
-		w.noteToken(h.FencingToken)
+		w.recordToken(h.FencingToken)
 	}
 	x.change(func() { x.answers.Requested = s.isRequested() })
 	if w.counterKey == "" || x.request().IsSecondary {
@@ -78,7 +78,7 @@ func (w *Witness) holder(ctx context.Context, ttl time.Duration, x *exchange) (h
 // it, the lock delay begins, and later tokens exceed atMost. Otherwise nothing changes.
 //
 // Deprecated: It serves package shards. Use WithFenceFloor for tokens that you know, and Config.Volatile for a Redis that forgets.
-func (w *Witness) NoteLease(atMost uint64) { w.memory.NoteLease(atMost) }
+func (w *Witness) NoteLease(atMost uint64) { w.memory.RecordLease(atMost) }
 
 // maxAdmitted is how many reads and acquisitions with a lock delay a Manager has in flight. Their scripts are long: thousands at
 // once would time out at the server, and their releases and repetitions would keep it busy.
@@ -105,12 +105,12 @@ func (w *Witness) leave() {
 	}
 }
 
-// noteToken notes a fencing token, and returns the highest one. w may be nil.
-func (w *Witness) noteToken(token uint64) uint64 {
+// recordToken records a fencing token, and returns the highest one. w may be nil.
+func (w *Witness) recordToken(token uint64) uint64 {
 	if w == nil {
 		return token
 	}
-	return w.memory.NoteToken(token)
+	return w.memory.RecordToken(token)
 }
 
 // prepare makes c a call of the script with the lock delay, whose reply is a wire.Report. entry is that of the history, or "".
@@ -130,13 +130,13 @@ func (w *Witness) prepare(c *transport.Command, script *wire.Script, ttl time.Du
 	c.Again = func(c *transport.Command, v wire.Reply, err error) bool {
 		r, ok := wire.ParseReport(v)
 		if ok {
-			w.noteReport(c.Node, r, keys, e.Request.IsSecondary)
-			x.noteReport(c.Node, script, r)
+			w.recordReport(c.Node, r, keys, e.Request.IsSecondary)
+			x.recordReport(c.Node, script, r)
 		}
 		switch {
 		case r.Unconfirmed && r.ReplID != "" && c.Replicated && c.Unconfirmed() == nil:
-			w.memory.NoteConfirmed(c.Node, r.ReplID)
-		case w.noteForbidden(c.Node, keys, err):
+			w.memory.RecordConfirmed(c.Node, r.ReplID)
+		case w.recordForbidden(c.Node, keys, err):
 		case e.Request.Place != nil: // The plain script would not say which server has answered.
 			return false
 		case (script == wire.Read || script == wire.Release) && transport.IsReply(err) && transport.NotExecuted(err):
@@ -151,12 +151,12 @@ func (w *Witness) prepare(c *transport.Command, script *wire.Script, ttl time.Du
 	}
 }
 
-func (w *Witness) noteReport(node int, r wire.Report, keys witness.Keys, isSecondary bool) {
+func (w *Witness) recordReport(node int, r wire.Report, keys witness.Keys, isSecondary bool) {
 	seen := r
 	if isSecondary {
 		seen.Counter = soundOrZero(r.Counter)
 	}
-	w.memory.NoteReport(node, seen)
+	w.memory.RecordReport(node, seen)
 	if r.Restored {
 		w.m.logAside(w.log, "Raised a counter that Redis had lost", "key", w.counterKey, "node", node, "to", r.Counter)
 	}
@@ -211,9 +211,9 @@ func (w *Witness) warnWithoutPersistence(node int) {
 	})
 }
 
-// noteForbidden reports whether err may mean that the user has no right to one of the keys, and fewer keys may work.
-func (w *Witness) noteForbidden(node int, keys witness.Keys, err error) bool {
-	return transport.IsNoPermission(err) && w.memory.NoteForbidden(node, keys, time.Now())
+// recordForbidden reports whether err may mean that the user has no right to one of the keys, and fewer keys may work.
+func (w *Witness) recordForbidden(node int, keys witness.Keys, err error) bool {
+	return transport.IsNoPermission(err) && w.memory.RecordForbidden(node, keys, time.Now())
 }
 
 // mayRecord reports whether scripts may use the record and the timer on a node. w may be nil.

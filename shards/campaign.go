@@ -28,7 +28,7 @@ func (s *session) campaign() {
 			if !c.isRunning() && passing {
 				c.begin(s.ctx)
 			} else if c.isRunning() && s.cannotAcquire(shard, c) {
-				s.refusals.note(shard)
+				s.refusals.record(shard)
 			}
 		case !c.isRunning() || c.isMoving():
 		case s.cause != nil || s.unfit != nil:

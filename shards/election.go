@@ -103,7 +103,7 @@ func (c *shardElection) lead(ctx context.Context) {
 	switch {
 	case err == nil:
 	case ctx.Err() == nil:
-		c.m.failures.note(c.shard)
+		c.m.failures.record(c.shard)
 		log.Error(err, "Work failed; releasing the shard for one RetryPeriod")
 		_ = c.elector.StepDown(ctx) // returns when ctx ends: the term waits for this function
 	case !errors.Is(err, context.Canceled) && !errors.Is(err, context.Cause(ctx)):
@@ -114,7 +114,7 @@ func (c *shardElection) lead(ctx context.Context) {
 func (c *shardElection) fenceFloor(ctx context.Context) (uint64, error) {
 	floor, err := c.m.cfg.FenceFloor(ctx, c.shard)
 	if err != nil && !errors.Is(ctx.Err(), context.Canceled) { // ctx also ends when FenceFloor takes too long
-		c.m.failures.note(c.shard)
+		c.m.failures.record(c.shard)
 	}
 	return floor, err
 }
@@ -129,7 +129,7 @@ func (c *shardElection) onAssigned(ctx context.Context) {
 // stopped is OnStoppedLeading of the election.
 func (c *shardElection) stopped() {
 	if ctx := <-c.assigned; errors.Is(context.Cause(ctx), election.ErrSteppedDown) && !errors.Is(context.Cause(ctx), election.ErrUnhealthy) {
-		c.m.failures.note(c.shard) // somebody wants another member to lead it
+		c.m.failures.record(c.shard) // somebody wants another member to lead it
 	}
 	if c.m.cfg.OnRevoked != nil {
 		c.m.cfg.OnRevoked(c.shard)

@@ -97,7 +97,7 @@ func TestFailuresAtTheSameTimeCountOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFailures(leaseDuration)
 		for shard := range 100 {
-			go f.note(shard)
+			go f.record(shard)
 		}
 		time.Sleep(4*leaseDuration - time.Second)
 		if !f.has(anyShard) || !f.has(7) || f.has(100) {

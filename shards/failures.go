@@ -20,9 +20,9 @@ func newFailures(leaseDuration time.Duration) *failures {
 	return &failures{pauses: flowcontrol.NewBackOff(4*leaseDuration, 64*leaseDuration)}
 }
 
-// note records a failure. For four LeaseDurations, other members are preferred for the shard, and this member takes no shards from
+// record records a failure. For four LeaseDurations, other members are preferred for the shard, and this member takes no shards from
 // others, which may work well. This doubles if it fails again after that.
-func (f *failures) note(shard int) {
+func (f *failures) record(shard int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, s := range []int{shard, anyShard} {

@@ -155,7 +155,7 @@ func (s *session) announce() error {
 		v.assigned = nil
 	}
 	s.setView(v)
-	s.noteTerms(v)
+	s.recordTerms(v)
 	if !v.isNew() {
 		s.early = time.Time{}
 	}

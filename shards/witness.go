@@ -10,8 +10,8 @@ import (
 // A member follows only the elections of its own shards. This file lets it notice a loss of data in the others, as their follower
 // would.
 
-// noteTerms tells the candidates of the terms that the members have announced.
-func (s *session) noteTerms(v view) {
+// recordTerms tells the candidates of the terms that the members have announced.
+func (s *session) recordTerms(v view) {
 	for shard, leader := range v.leaders {
 		if leader != nobody && v.members[leader].Epoch > 0 { // a member of an earlier format names none, and may write no record
 			s.candidates[shard].elector.NoteTerm(v.members[leader].Epoch)

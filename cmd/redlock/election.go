@@ -163,8 +163,8 @@ func (s electionStatus) isUnknown() bool {
 	return s.Identity == "" && !isOnMinority && s.Epoch == 0 && s.LastRun == nil && s.Group == nil && !s.KubernetesLease.Decides()
 }
 
-// noteUnknown returns the line for a name that Redis does not know.
-func noteUnknown(namespace, name string) string {
+// unknownNameLine returns the line for a name that Redis does not know.
+func unknownNameLine(namespace, name string) string {
 	return line(fmt.Sprintf("No election or job %q is known in the namespace %q: redlock status -A lists all.", name, namespace))
 }
 

@@ -84,7 +84,7 @@ func showHistory(cmd *cobra.Command, o output, m *redlock.Manager, n scan.Name) 
 	}
 	lease := orlease.Read(ctx, m, n)
 	if !lease.Decides() && isUnknown(ctx, m, keys, terms) {
-		note := noteUnknown(n.Namespace, n.Name)
+		note := unknownNameLine(n.Namespace, n.Name)
 		if !o.isTable() {
 			fmt.Fprint(cmd.ErrOrStderr(), note)
 		}

@@ -114,7 +114,7 @@ func run(ctx context.Context, g *globals, o runOptions, name string, args []stri
 	if err := refuseOtherType(ctx, r.redis.Manager, keys); err != nil {
 		return err
 	}
-	r.redis.NoteSilentNodes()
+	r.redis.RecordSilentNodes()
 	if r.once {
 		var watching sync.WaitGroup
 		defer func() { end(); watching.Wait() }()

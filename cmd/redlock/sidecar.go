@@ -96,7 +96,7 @@ func newSidecarCommand(g *globals) *cobra.Command {
 			if err := refuseOtherType(cmd.Context(), c.Manager, keys); err != nil {
 				return err
 			}
-			c.NoteSilentNodes()
+			c.RecordSilentNodes()
 			e.Manager, e.Namespace, e.Name, e.Logger = c.Manager, g.namespace, args[0], g.log
 			e.Priority, e.QuorumFencing = int(preference), true
 			candidate.DefaultDurations(&e.LeaseDuration, &e.RenewDeadline, &e.RetryPeriod)

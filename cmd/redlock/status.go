@@ -108,11 +108,11 @@ func (r *reader) showOne(cmd *cobra.Command, o output, n scan.Name) error {
 		}
 	}
 	if s.isUnknown() && !o.isTable() {
-		fmt.Fprint(cmd.ErrOrStderr(), noteUnknown(n.Namespace, n.Name))
+		fmt.Fprint(cmd.ErrOrStderr(), unknownNameLine(n.Namespace, n.Name))
 	}
 	return o.write(cmd.OutOrStdout(), s, func(w io.Writer, wide bool) {
 		if s.isUnknown() {
-			fmt.Fprint(w, noteUnknown(n.Namespace, n.Name))
+			fmt.Fprint(w, unknownNameLine(n.Namespace, n.Name))
 		} else {
 			writeStatus(w, columns{wide: wide}, s)
 		}

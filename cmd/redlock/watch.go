@@ -48,7 +48,7 @@ redlock status.`,
 				return err
 			}
 			if kind, err := job.KindOf(cmd.Context(), c.Manager, keys); err == nil && kind == 0 { // it may yet begin
-				fmt.Fprint(cmd.ErrOrStderr(), noteUnknown(g.namespace, args[0]))
+				fmt.Fprint(cmd.ErrOrStderr(), unknownNameLine(g.namespace, args[0]))
 			}
 			w := watcher{manager: c.Manager, keys: keys, name: scan.Name{Namespace: g.namespace, Name: args[0]}}
 			return w.follow(cmd.Context(), func(next change) error { return show(cmd.OutOrStdout(), next) })

@@ -21,11 +21,11 @@ type watcher struct {
 	manager *redlock.Manager
 	name    scan.Name
 	keys    candidate.Keys
-	shown   *sight // nil at first
+	shown   *observation // nil at first
 }
 
-// sight is the result of one read.
-type sight struct {
+// observation is the result of one read.
+type observation struct {
 	holder candidate.Holder // of a job, only during a run
 	last   *runs.Summary    // nil for an election, and for a job that was forgotten
 	isJob  bool
@@ -54,27 +54,27 @@ func (w *watcher) follow(ctx context.Context, show func(change) error) (failure 
 }
 
 // read returns what the name is now. That is not settled while the history still lacks the exit code of a command that has ended.
-func (w *watcher) read(ctx context.Context) (_ sight, isSettled bool, _ error) {
+func (w *watcher) read(ctx context.Context) (_ observation, isSettled bool, _ error) {
 	h, err := candidate.Read(ctx, w.manager, w.keys)
 	if err != nil {
-		return sight{}, false, err
+		return observation{}, false, err
 	}
 	last, err := runs.Summarize(ctx, w.manager, w.keys, h.Epoch)
 	switch wasJob := w.shown != nil && w.shown.isJob; {
 	case err != nil:
-		return sight{}, false, err
+		return observation{}, false, err
 	case last == nil && wasJob && !isRedlockRun(h):
-		return sight{isJob: true}, true, nil
+		return observation{isJob: true}, true, nil
 	case !job.Is(last, h):
-		return sight{holder: h}, true, nil
+		return observation{holder: h}, true, nil
 	case last.IsRunning:
-		return sight{holder: h, last: last, isJob: true}, h.Epoch == last.Fence, nil // otherwise it has begun between the two reads
+		return observation{holder: h, last: last, isJob: true}, h.Epoch == last.Fence, nil // otherwise it has begun between the two reads
 	default:
-		return sight{last: last, isJob: true}, !isRedlockRun(h) || h.Epoch != last.Fence, nil
+		return observation{last: last, isJob: true}, !isRedlockRun(h) || h.Epoch != last.Fence, nil
 	}
 }
 
-func (s sight) equal(other sight) bool {
+func (s observation) equal(other observation) bool {
 	if s.isJob != other.isJob || !s.holder.SameTerm(other.holder) {
 		return false
 	}
@@ -84,14 +84,14 @@ func (s sight) equal(other sight) bool {
 	return s.holder.Advertised == other.holder.Advertised && s.holder.Rank == other.holder.Rank
 }
 
-func (s sight) lastFence() uint64 {
+func (s observation) lastFence() uint64 {
 	if s.last == nil {
 		return 0
 	}
 	return s.last.Fence
 }
 
-func (w *watcher) changeTo(ctx context.Context, s sight) change {
+func (w *watcher) changeTo(ctx context.Context, s observation) change {
 	h := s.holder
 	c := change{
 		Time: time.Now(), Identity: h.HolderIdentity, Epoch: h.Epoch, Advertised: h.Advertised, Rank: h.Rank, LastRun: s.last, isJob: s.isJob,

@@ -291,7 +291,7 @@ var mutants = append([]mutant{
 		"  if less(last, floor) then last = floor end\n",
 		""}},
 	{"a member forgets the terms of others", "shards.TestMemberGoesDownTogetherWithTheDataOfRedis", "shards/session.go", []string{
-		"	s.noteTerms(v)\n",
+		"	s.recordTerms(v)\n",
 		""}},
 	{"the agreed fence need not be stored by a majority", "redlock.TestNodesThatFailBetweenThePhases", "redlock/acquire.go", []string{
 		"		v, err = l.agree(ctx, a)\n",

@@ -117,7 +117,7 @@ func (m *Monitor) run(ctx context.Context) {
 			result = nil
 		case <-period.Done():
 		}
-		if ctx.Err() == nil && m.note(err) {
+		if ctx.Err() == nil && m.record(err) {
 			if err != nil {
 				m.cfg.Logger.Error(err, m.cfg.Fails)
 			} else {
@@ -138,7 +138,7 @@ func (m *Monitor) forget() {
 	m.unhealthy.reset()
 }
 
-func (m *Monitor) note(err error) (changed bool) {
+func (m *Monitor) record(err error) (changed bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err == nil {

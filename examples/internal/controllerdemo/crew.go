@@ -113,7 +113,7 @@ func (c *crew) post(e event) {
 func (c *crew) next(ctx context.Context) (event, error) {
 	select {
 	case e := <-c.events:
-		c.history.note(e)
+		c.history.record(e)
 		return e, nil
 	case <-ctx.Done():
 		return event{}, ctx.Err()

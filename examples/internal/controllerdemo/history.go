@@ -41,7 +41,7 @@ type history struct {
 	terms []*term // ordered by their beginning
 }
 
-func (h *history) note(e event) {
+func (h *history) record(e event) {
 	if h.up == nil {
 		h.up, h.gone = make(map[string]bool), make(map[string]event)
 	}

@@ -35,7 +35,7 @@ func TestHistoryTellsWhatMustNotBe(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var h history
 			for _, e := range c.events {
-				h.note(e)
+				h.record(e)
 			}
 			err := h.check(c.counted)
 			if c.want == "" && err != nil {

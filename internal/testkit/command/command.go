@@ -22,7 +22,7 @@ func Go(args ...string) *exec.Cmd { return exec.Command(cmp.Or(os.Getenv("GO"), 
 
 // Build builds the redlock command into dir, and returns its path.
 func Build(dir string) (binary string, err error) {
-	noteInputs("cmd/redlock", "connect", "election", "internal", "redlock")
+	recordInputs("cmd/redlock", "connect", "election", "internal", "redlock")
 	return BuildProgram(dir, "cmd/redlock")
 }
 
@@ -41,8 +41,8 @@ func inRepository(folder string) string {
 	return filepath.Join(filepath.Dir(file), "../../..", folder)
 }
 
-// noteInputs reads the sources of the command, so that go test does not use a cached result after one has changed.
-func noteInputs(dirs ...string) {
+// recordInputs reads the sources of the command, so that go test does not use a cached result after one has changed.
+func recordInputs(dirs ...string) {
 	for _, dir := range dirs {
 		_ = filepath.WalkDir(inRepository(dir), func(path string, _ os.DirEntry, _ error) error {
 			_, err := os.Stat(path)

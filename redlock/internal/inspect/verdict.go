@@ -28,15 +28,15 @@ func (s *server) addTo(list *[]error, format string, args ...any) {
 	*list = append(*list, describeFault(s.node, s.addr, fmt.Errorf(format, args...)))
 }
 
-// noteCovered notes a loss of data that only leases with a lock delay survive.
-func (s *server) noteCovered(v *Verdict, loss, by string) {
+// recordCovered records a loss of data that only leases with a lock delay survive.
+func (s *server) recordCovered(v *Verdict, loss, by string) {
 	s.addTo(&v.Notes, "%s: %s makes an election safe from this loss, %s; a lock without WithLockDelay can get a second holder", loss, by, needsRecord)
 }
 
-// noteCoveredWithID is noteCovered for a loss after which the server has older data. Only its ID shows that.
-func (s *server) noteCoveredWithID(v *Verdict, loss string) {
+// recordCoveredWithID is recordCovered for a loss after which the server has older data. Only its ID shows that.
+func (s *server) recordCoveredWithID(v *Verdict, loss string) {
 	if s.info.Server().HasID() {
-		s.noteCovered(v, loss, "Config.Volatile")
+		s.recordCovered(v, loss, "Config.Volatile")
 		return
 	}
 	s.addTo(&v.Notes, "%s: INFO shows no ID, so an election may not notice this loss, and then has two leaders for some seconds", loss)
@@ -51,9 +51,9 @@ func (s *server) judgeEviction(in *Inspection, v *Verdict) {
 		s.addTo(&v.Risks, "%s: they expire soonest, so a full server evicts them first, and each eviction ends the term; "+
 			"set noeviction, or give leases a Redis of their own", loss)
 	case strings.HasPrefix(policy, "volatile-"): // the record and the counter have no TTL
-		s.noteCovered(v, loss+endsTerm, "the lock delay")
+		s.recordCovered(v, loss+endsTerm, "the lock delay")
 	case in.Volatile:
-		s.noteCovered(v, loss+endsTerm, "Config.Volatile")
+		s.recordCovered(v, loss+endsTerm, "Config.Volatile")
 	default:
 		s.addTo(&v.Faults, "%s and counters: %s; set noeviction, or Config.Volatile", loss, secondTerm)
 	}
@@ -79,9 +79,9 @@ func (s *server) judgePersistence(in *Inspection, v *Verdict) {
 	}
 	switch {
 	case in.Volatile && noAOF && asked && save == "":
-		s.noteCovered(v, loss, "Config.Volatile")
+		s.recordCovered(v, loss, "Config.Volatile")
 	case in.Volatile:
-		s.noteCoveredWithID(v, loss)
+		s.recordCoveredWithID(v, loss)
 	case noAOF && asked && save == "":
 		s.addTo(&v.Faults, "%s: %s; %s", loss, secondTerm, setDurable)
 	case len(in.Nodes) > 1:
@@ -120,7 +120,7 @@ func (s *server) judgeReplication(in *Inspection, v *Verdict) {
 	}
 	const loss = "it has replicas, so a failover can lose its last writes"
 	if replicas > 0 && in.Volatile {
-		s.noteCoveredWithID(v, loss)
+		s.recordCoveredWithID(v, loss)
 	} else if replicas > 0 {
 		s.addTo(&v.Risks, "%s: that %s; set Config.Volatile", loss, epochRepeat)
 	}

@@ -28,7 +28,7 @@ func (ls *Listener) nextChanges() (subscribeTo, unsubscribeFrom []string) {
 		c := ls.channels[name]
 		switch watched, subscribed := ls.watches[name] != nil, c != nil && !c.dropped; {
 		case watched && !subscribed:
-			ls.noteSubscribe(name)
+			ls.recordSubscribe(name)
 			subscribeTo = append(subscribeTo, name)
 		case subscribed && !watched:
 			c.dropped, c.confirmed = true, false
@@ -43,8 +43,8 @@ func (ls *Listener) nextChanges() (subscribeTo, unsubscribeFrom []string) {
 	return subscribeTo, unsubscribeFrom
 }
 
-// noteSubscribe records a SUBSCRIBE for a channel. The caller holds ls.mu.
-func (ls *Listener) noteSubscribe(name string) {
+// recordSubscribe records a SUBSCRIBE for a channel. The caller holds ls.mu.
+func (ls *Listener) recordSubscribe(name string) {
 	c := ls.channels[name]
 	if c == nil {
 		c = new(subscription)
@@ -67,7 +67,7 @@ func (ls *Listener) retryRefused() (names []string) {
 	defer ls.mu.Unlock()
 	for name, c := range ls.channels {
 		if c.refused {
-			ls.noteSubscribe(name)
+			ls.recordSubscribe(name)
 			ls.unconfirmed = append(ls.unconfirmed, []string{name})
 			names = append(names, name)
 		}

@@ -35,10 +35,10 @@ func (s *sender) execute(commands []*Command, inReserve bool) {
 	ctx := s.contexts.forBatch(commands)
 	if inReserve {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, s.Patience()*3/2)
+		ctx, cancel = context.WithTimeout(ctx, s.AnswerTimeout()*3/2)
 		defer cancel()
 	}
-	s.health.noteSend()
+	s.health.recordSend()
 	told, err := s.tellInfo(ctx, commands)
 	if err != nil {
 		s.failUnsent(commands, err)
@@ -60,7 +60,7 @@ func (s *sender) execute(commands []*Command, inReserve bool) {
 	pipe := p.Pipeline()
 	appendCommands(ctx, pipe, commands)
 	_, err = pipe.Exec(ctx)
-	s.health.noteRoundTrip(commands[0].sentAt(), err)
+	s.health.recordRoundTrip(commands[0].sentAt(), err)
 	for _, c := range commands {
 		s.complete(c, err)
 	}
@@ -84,7 +84,7 @@ func (s *sender) executeAndCheck(ctx context.Context, commands []*Command, waits
 		checkReplicas = s.appendWait(ctx, pipe)
 	}
 	_, batchErr := pipe.Exec(ctx)
-	s.health.noteRoundTrip(commands[0].sentAt(), batchErr)
+	s.health.recordRoundTrip(commands[0].sentAt(), batchErr)
 	unconfirmed, changed := checkReplicas(), false
 	if info != nil {
 		now, _ := identityIn(info)
@@ -140,7 +140,7 @@ func appendCommand(ctx context.Context, pipe redis.Pipeliner, args ...wire.Arg) 
 func (s *sender) executeOne(ctx context.Context, node Processor, c *Command) {
 	if node == nil {
 		v, err := c.runOnBasicNode(ctx, s.client)
-		s.health.noteRoundTrip(c.sentAt(), err)
+		s.health.recordRoundTrip(c.sentAt(), err)
 		if c.NeedsInfo && hasCode(err, wire.NoInfo) {
 			c.cmd.SetErr(err)
 			s.complete(c, err)
@@ -153,7 +153,7 @@ func (s *sender) executeOne(ctx context.Context, node Processor, c *Command) {
 		return
 	}
 	err := node.Process(ctx, noRetry{c.cmd})
-	s.health.noteRoundTrip(c.sentAt(), err)
+	s.health.recordRoundTrip(c.sentAt(), err)
 	if c.ttl != nil && errors.Is(c.cmd.Err(), redis.Nil) {
 		_ = node.Process(ctx, noRetry{c.ttl})
 	}
@@ -171,7 +171,7 @@ func (s *sender) complete(c *Command, batchErr error) {
 	case c.script != nil && hasCode(err, "NOSCRIPT"):
 		c.cmd, c.script = evalCommand(c.script, c.cmd), nil
 	case c.NeedsInfo && hasCode(err, wire.NoInfo):
-		s.noteInfoRefusal()
+		s.recordInfoRefusal()
 		c.cmd.SetErr(nil)
 	case err != nil && isBrokenConnection(err) && s.takeRepeat(c, err):
 		c.cmd.SetVal(nil)
@@ -189,7 +189,7 @@ func (s *sender) deliver(c *Command, v any, err error) {
 		v, err = nil, nil
 	}
 	isAnswer := err == nil || IsReply(err)
-	s.health.noteResult(isAnswer)
+	s.health.recordResult(isAnswer)
 	if !isAnswer {
 		s.last.Store(unanswered)
 	} else if s.last.Swap(answered) != answered {

@@ -21,8 +21,8 @@ const (
 	slowRoundTrips = 5
 )
 
-// noteRoundTrip records the end of a batch that was sent at this time.
-func (h *health) noteRoundTrip(sent time.Time, err error) {
+// recordRoundTrip records the end of a batch that was sent at this time.
+func (h *health) recordRoundTrip(sent time.Time, err error) {
 	slowest := time.Duration(h.slowest.Load() / 2)
 	if err == nil || IsReply(err) {
 		slowest = max(slowest, time.Since(sent))
@@ -30,9 +30,9 @@ func (h *health) noteRoundTrip(sent time.Time, err error) {
 	h.slowest.Store(int64(slowest))
 }
 
-// Patience returns how long a caller should wait for an answer. Only a slow answer makes it longer than the Timeout, so a silent
+// AnswerTimeout returns how long a caller should wait for an answer. Only a slow answer makes it longer than the Timeout, so a silent
 // node is given up as soon as ever.
-func (n *Node) Patience() time.Duration {
+func (n *Node) AnswerTimeout() time.Duration {
 	slowest := time.Duration(n.health.slowest.Load())
 	if slowest < n.Timeout/2 {
 		return n.Timeout
@@ -44,14 +44,14 @@ func lateTimeout(timeout time.Duration) time.Duration {
 	return min(timeout, math.MaxInt64/(4*lateTimeouts)) * lateTimeouts
 }
 
-func (h *health) noteSend() {
+func (h *health) recordSend() {
 	if h.silentSince.Load() == nil {
 		now := time.Now()
 		h.silentSince.CompareAndSwap(nil, &now)
 	}
 }
 
-func (h *health) noteResult(isAnswer bool) {
+func (h *health) recordResult(isAnswer bool) {
 	if isAnswer {
 		h.silentSince.Store(nil)
 	} else {

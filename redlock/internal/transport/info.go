@@ -39,8 +39,8 @@ func (n *Node) refusedInfo() *infoRefusal {
 	return nil
 }
 
-// noteInfoRefusal is called when a script has failed with wire.NoInfo.
-func (n *Node) noteInfoRefusal() {
+// recordInfoRefusal is called when a script has failed with wire.NoInfo.
+func (n *Node) recordInfoRefusal() {
 	if n.refusedInfo() != nil {
 		return
 	}

@@ -22,7 +22,7 @@ type Memory struct {
 
 	mu      sync.Mutex
 	known   uint64        // the highest fencing token
-	heard   uint64        // see NoteLease
+	heard   uint64        // see RecordLease
 	lastTTL time.Duration // of the last term
 	nodes   []node
 }
@@ -39,8 +39,8 @@ type node struct {
 
 func New(cfg Config) *Memory { return &Memory{cfg: cfg, nodes: make([]node, cfg.Nodes)} }
 
-// NoteToken notes a fencing token that a lease has had, and returns the highest one.
-func (m *Memory) NoteToken(token uint64) uint64 {
+// RecordToken records a fencing token that a lease has had, and returns the highest one.
+func (m *Memory) RecordToken(token uint64) uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.known = max(m.known, token)
@@ -58,9 +58,9 @@ func (m *Memory) Highest() uint64 {
 	return highest
 }
 
-// NoteLease notes a lease that the contender has only heard of. Its token may be lower than atMost, so atMost counts only after a
+// RecordLease records a lease that the contender has only heard of. Its token may be lower than atMost, so atMost counts only after a
 // loss.
-func (m *Memory) NoteLease(atMost uint64) {
+func (m *Memory) RecordLease(atMost uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.heard = max(m.heard, atMost)
@@ -69,8 +69,8 @@ func (m *Memory) NoteLease(atMost uint64) {
 	}
 }
 
-// NoteReport notes the answer of node i. A lower counter changes nothing: the answer may be late.
-func (m *Memory) NoteReport(i int, r wire.Report) {
+// RecordReport records the answer of node i. A lower counter changes nothing: the answer may be late.
+func (m *Memory) RecordReport(i int, r wire.Report) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n := &m.nodes[i]
@@ -82,8 +82,8 @@ func (m *Memory) NoteReport(i int, r wire.Report) {
 	}
 }
 
-// NoteConfirmed notes that the replicas of node i have confirmed a write of the server with this replication ID.
-func (m *Memory) NoteConfirmed(i int, replID string) {
+// RecordConfirmed records that the replicas of node i have confirmed a write of the server with this replication ID.
+func (m *Memory) RecordConfirmed(i int, replID string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.nodes[i].confirmedReplID = replID
@@ -133,8 +133,8 @@ func (m *Memory) Allowed(i int, now time.Time) Keys {
 	}
 }
 
-// NoteForbidden notes that node i has refused a script with these keys. It reports whether there are fewer to try.
-func (m *Memory) NoteForbidden(i int, refused Keys, now time.Time) bool {
+// RecordForbidden records that node i has refused a script with these keys. It reports whether there are fewer to try.
+func (m *Memory) RecordForbidden(i int, refused Keys, now time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch refused {

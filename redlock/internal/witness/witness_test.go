@@ -16,22 +16,22 @@ func TestEvidenceIsWhatTheContenderHasSeen(t *testing.T) {
 	}{
 		"nothing": {see: func(*Memory) {}, want: wire.Evidence{TTL: ttl, ConfirmedReplID: "*"}},
 		"a record with a longer TTL": {
-			see:  func(m *Memory) { m.NoteReport(0, wire.Report{Counter: 7, ReplID: "a", TTL: time.Minute}) },
+			see:  func(m *Memory) { m.RecordReport(0, wire.Report{Counter: 7, ReplID: "a", TTL: time.Minute}) },
 			want: wire.Evidence{TTL: time.Minute, Seen: 7, SeenReplID: "a", Expect: wire.ExpectSeen, ConfirmedReplID: "*"},
 		},
 		"a lower counter after a higher one": {
 			see: func(m *Memory) {
-				m.NoteReport(0, wire.Report{Counter: 7, ReplID: "a"})
-				m.NoteReport(0, wire.Report{Counter: 6, ReplID: "b"})
+				m.RecordReport(0, wire.Report{Counter: 7, ReplID: "a"})
+				m.RecordReport(0, wire.Report{Counter: 6, ReplID: "b"})
 			},
 			want: wire.Evidence{TTL: ttl, Seen: 7, SeenReplID: "a", ConfirmedReplID: "*"},
 		},
 		"another node, and a token": {
-			see:  func(m *Memory) { m.NoteReport(1, wire.Report{Counter: 7, TTL: time.Second}); m.NoteToken(7) },
+			see:  func(m *Memory) { m.RecordReport(1, wire.Report{Counter: 7, TTL: time.Second}); m.RecordToken(7) },
 			want: wire.Evidence{TTL: ttl, Known: 7, ConfirmedReplID: "*"},
 		},
 		"a lease that it has heard of": {
-			see:  func(m *Memory) { m.NoteLease(9) },
+			see:  func(m *Memory) { m.RecordLease(9) },
 			want: wire.Evidence{TTL: ttl, Known: 9, Expect: wire.ExpectSeen, ConfirmedReplID: "*"},
 		},
 		"nothing, on a volatile Redis": {
@@ -39,7 +39,7 @@ func TestEvidenceIsWhatTheContenderHasSeen(t *testing.T) {
 			want: wire.Evidence{TTL: ttl, Expect: wire.ExpectAlways, ConfirmedReplID: "*"},
 		},
 		"a confirmation by the replicas": {
-			cfg: Config{NeedsReplicas: true}, see: func(m *Memory) { m.NoteConfirmed(0, "a"); m.NoteConfirmed(1, "b") },
+			cfg: Config{NeedsReplicas: true}, see: func(m *Memory) { m.RecordConfirmed(0, "a"); m.RecordConfirmed(1, "b") },
 			want: wire.Evidence{TTL: ttl, ConfirmedReplID: "a"},
 		},
 	} {
@@ -54,9 +54,9 @@ func TestEvidenceIsWhatTheContenderHasSeen(t *testing.T) {
 
 func TestLeaseThatWasOnlyHeardOfIsNoFloor(t *testing.T) {
 	m := New(Config{Nodes: 1})
-	m.NoteToken(3)
-	m.NoteLease(9)
-	if got := m.NoteToken(2); got != 3 {
+	m.RecordToken(3)
+	m.RecordLease(9)
+	if got := m.RecordToken(2); got != 3 {
 		t.Errorf("the highest token is %d, want 3", got)
 	}
 }
@@ -74,7 +74,7 @@ func TestRefusedKeysAreLeftOutForAWhile(t *testing.T) {
 		{refused: WithoutRecord, want: WithHistory},
 	} {
 		m := New(Config{Nodes: 3})
-		again := m.NoteForbidden(0, c.refused, now)
+		again := m.RecordForbidden(0, c.refused, now)
 		if got := m.Allowed(0, now.Add(c.after)); got != c.want || again != c.again || m.Allowed(1, now) != WithHistory {
 			t.Errorf("%+v: %d keys are allowed, and trying again is %v", c, got, again)
 		}

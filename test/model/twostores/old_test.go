@@ -10,7 +10,7 @@ func (t turn) followAsOld() {
 	case following:
 		t.watchLease()
 		if t.findsLeaseFree() {
-			t.notePlainTakeover()
+			t.recordPlainTakeover()
 			t.write("takes the Lease", takeLease, t.plainLease())
 		}
 	case acquiring:

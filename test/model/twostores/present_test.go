@@ -63,7 +63,7 @@ func (t *turn) nextStep(f orlease.Follower) orlease.Step {
 
 // take begins a term with the lowest epoch that the rule allows: Redis and the clock can only raise it.
 func (t turn) take(f orlease.Follower) {
-	t.noteTakeover(f)
+	t.recordTakeover(f)
 	epoch := t.lease.epoch + 1
 	if t.fault == noFloor {
 		epoch = 1
@@ -147,7 +147,7 @@ func (t *turn) receiveAsPresent(r request) {
 	p, left := t.me(), t.validity(r, leaseDuration)
 	switch r.operation {
 	case readKey, prove:
-		t.noteRedis(r)
+		t.recordRedis(r)
 	case renewLease:
 		p.leaseLeft = max(p.leaseLeft, left)
 		if r.lease.mark == noServer {
@@ -164,7 +164,7 @@ func (t *turn) receiveAsPresent(r request) {
 	}
 }
 
-func (t *turn) noteRedis(r request) {
+func (t *turn) recordRedis(r request) {
 	p := t.me()
 	f, name := p.view.follower(), serverNames[r.server]
 	if t.fault == provesOnAnyServer {

@@ -52,7 +52,7 @@ func (t turn) visit(e event) {
 	for i := range t.kinds {
 		if h := holder(i + 1); t.pod(h).phase == leading {
 			leaders++
-			t.noteLeader(h)
+			t.recordLeader(h)
 		}
 	}
 	if leaders > 1 && t.deletion != atAnyTime {

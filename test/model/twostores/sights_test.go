@@ -35,7 +35,7 @@ var sightNames = map[sights]string{
 	releasedUnderOldLeader:  "the Lease is released while an old leader lives on Redis",
 }
 
-func (t *turn) noteLeader(h holder) {
+func (t *turn) recordLeader(h holder) {
 	p := t.pod(h)
 	if t.kinds[h-1] == old && t.lease.holder == nobody {
 		t.reached |= releasedUnderOldLeader
@@ -55,7 +55,7 @@ func (t *turn) noteLeader(h holder) {
 	}
 }
 
-func (t *turn) noteTakeover(f orlease.Follower) {
+func (t *turn) recordTakeover(f orlease.Follower) {
 	switch {
 	case !t.lease.exists && t.wasDeleted:
 		t.reached |= takeoverOfDeleted
@@ -68,7 +68,7 @@ func (t *turn) noteTakeover(f orlease.Follower) {
 	}
 }
 
-func (t *turn) notePlainTakeover() {
+func (t *turn) recordPlainTakeover() {
 	if t.lease.mark != noServer {
 		t.reached |= othersWaitForBound
 	}

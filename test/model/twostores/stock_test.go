@@ -7,7 +7,7 @@ package twostores
 func (t turn) followAsStock() {
 	t.watchLease()
 	if t.findsLeaseFree() {
-		t.notePlainTakeover()
+		t.recordPlainTakeover()
 		t.write("takes the Lease", beginTerm, t.plainLease())
 	}
 }

@@ -107,8 +107,8 @@ func exchangeNotes(ctx context.Context, n Node, states []NodeState, forget bool)
 	return known
 }
 
-// NoteSilentNodes calls NodeStates periodically until Close, so that later commands find the notes.
-func (c *Connection) NoteSilentNodes() {
+// RecordSilentNodes calls NodeStates periodically until Close, so that later commands find the notes.
+func (c *Connection) RecordSilentNodes() {
 	if len(c.Nodes) == 1 {
 		return
 	}

@@ -90,8 +90,8 @@ func (a *attendance) leave(r role) {
 	}
 }
 
-// noteDone notes that somebody has reported the end of a term's work. If only tools read the events, that was a script.
-func (a *attendance) noteDone() {
+// recordDone records that somebody has reported the end of a term's work. If only tools read the events, that was a script.
+func (a *attendance) recordDone() {
 	if a.readers[tool] > 0 && a.readers[library] == 0 {
 		a.isScript = true
 	}

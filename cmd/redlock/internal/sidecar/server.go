@@ -132,7 +132,7 @@ func (s *Sidecar) serveDone(w http.ResponseWriter, r *http.Request) {
 		return
 	default:
 		if given != "" { // a person would hardly type it
-			s.board.noteDone()
+			s.board.recordDone()
 		}
 		t.done()
 	}

@@ -129,11 +129,11 @@ func (b *board) lastRead() (read bool, left time.Time) {
 	return b.attendance.count(b.attendance.isProgram) > 0, b.attendance.left
 }
 
-// noteDone notes that somebody has reported the end of a term's work.
-func (b *board) noteDone() {
+// recordDone records that somebody has reported the end of a term's work.
+func (b *board) recordDone() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.attendance.noteDone()
+	b.attendance.recordDone()
 }
 
 // withoutReaders returns a channel that is closed when there are no more readers that may work.
