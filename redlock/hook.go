@@ -7,6 +7,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/hook"
 	"github.com/ndyakov/go-redlock/internal/wire"
+	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
@@ -26,9 +27,10 @@ func init() {
 		ReleaseFor: func(ctx context.Context, w *Witness, ttl time.Duration, r wire.Request, dead Holder) error {
 			return w.releaseFor(ctx, ttl, r, dead)
 		},
-		Locate:    func(l *Lock) (wire.Place, error) { return l.exchange.locate() },
-		Floor:     func(w *Witness) uint64 { return max(soundOrZero(w.memory.Highest()), w.m.clockFloor()) },
-		Subscribe: func(w *Witness, wake func()) hook.Subscription { return w.m.subscribe(w.key, wake) },
+		Locate:     func(l *Lock) (wire.Place, error) { return l.exchange.locate() },
+		Floor:      func(w *Witness) uint64 { return max(soundOrZero(w.memory.Highest()), w.m.clockFloor()) },
+		Subscribe:  func(w *Witness, wake func()) hook.Subscription { return w.m.subscribe(w.key, wake) },
+		WithAdvice: transport.WithAdvice,
 		RefusesUser: func(err error) bool {
 			return transport.IsUnauthenticated(err) || transport.IsForbidden(err)
 		},
@@ -109,7 +111,7 @@ func (x *exchange) hasMovedLocked(r wire.Report) bool {
 func (x *exchange) locate() (wire.Place, error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return wire.Locate(x.reports, x.asked.Copy.Epoch)
+	return wire.Locate(x.reports, quorum.Of(len(x.reports)), x.asked.Copy.Epoch)
 }
 
 // checkPlace returns an error if the Request does not count the node that has sent r.

@@ -49,10 +49,11 @@ func TestReplicaCanWorkIfTheAPIServerAnswersAndItsOwnCheckPasses(t *testing.T) {
 		running.Go(func() { _ = monitor.Run(t.Context(), func() bool { return false }) })
 		t.Cleanup(running.Wait)
 
-		if err := canWork(monitor, nil)(t.Context()); (err == nil) != want {
+		if err := checkAll(monitor.CanWork, Config{}.canWork)(t.Context()); (err == nil) != want {
 			t.Errorf("after status %d the check returns %v", status, err)
 		}
-		if err := canWork(monitor, func(context.Context) error { return errOwn })(t.Context()); err == nil || errors.Is(err, errOwn) != want {
+		unable := Config{CanWork: func(context.Context) error { return errOwn }}
+		if err := checkAll(monitor.CanWork, unable.canWork)(t.Context()); err == nil || errors.Is(err, errOwn) != want {
 			t.Errorf("after status %d and a failure of the user's check it returns %v", status, err)
 		}
 	}

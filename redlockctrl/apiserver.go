@@ -53,17 +53,15 @@ func (t controllersTransport) RoundTrip(r *http.Request) (*http.Response, error)
 	return http.DefaultTransport.RoundTrip(r)
 }
 
-// canWork returns a check of the API server, and then of the user's, which may be nil.
-func canWork(monitor *kubeapi.Monitor, user func(context.Context) error) func(context.Context) error {
-	return func(ctx context.Context) error {
-		if err := monitor.CanWork(ctx); err != nil || user == nil {
-			return err
-		}
-		if err := user(ctx); err != nil {
-			return fmt.Errorf("Config.CanWork: %w", err)
-		}
+// canWork runs the user's check, if there is one, and names it in its error.
+func (c Config) canWork(ctx context.Context) error {
+	if c.CanWork == nil {
 		return nil
 	}
+	if err := c.CanWork(ctx); err != nil {
+		return fmt.Errorf("Config.CanWork: %w", err)
+	}
+	return nil
 }
 
 // apiMonitor is a Runnable of every replica. The manager starts those after its caches, and stops them first. So no request waits for

@@ -36,7 +36,6 @@ type Manager struct {
 	// address of Redis.
 	Lock *resourcelock.Lock
 
-	core         *kubelock.Lock // core is the same lock as Lock, with the methods that are not for users.
 	ready        *readiness
 	events       *events
 	label        *leaderLabel            // The label is nil without Config.Label, and outside of a Pod.
@@ -193,18 +192,19 @@ func (m *Manager) buildOnRedis(c Config, cluster *rest.Config, o manager.Options
 		if monitor, cluster, err = m.monitorAPIServer(c, cluster, o, &lock); err != nil {
 			return err
 		}
-		lock.CanWork = canWork(monitor, c.CanWork)
+		lock.CanWork = checkAll(monitor.CanWork, c.canWork)
 	}
-	if m.core, err = kubelock.New(lock); err != nil {
+	core, err := kubelock.New(lock)
+	if err != nil {
 		return err
 	}
-	m.Lock, m.election = (*resourcelock.Lock)(m.core), &lock
-	m.ready = &readiness{lock: lock, probeStores: m.Lock.Probe}
-	o.LeaderElectionResourceLockInterface, o.BaseContext = m.core.Campaign(nil), baseContext(m.Lock, o.BaseContext)
+	m.Lock, m.election = (*resourcelock.Lock)(core), &lock
+	m.ready = &readiness{lock: m.election, probeStores: m.Lock.Probe}
+	o.LeaderElectionResourceLockInterface, o.BaseContext = core.Campaign(nil), baseContext(m.Lock, o.BaseContext)
 	if m.Manager, err = manager.New(cluster, o); err != nil {
 		return err
 	}
-	m.core.LogStart(m.Redis.String(), c.Redis.Manager.Volatile)
+	core.LogStart(m.Redis.String(), c.Redis.Manager.Volatile)
 	if c.StopTimeout > 0 {
 		err = m.AddHealthzCheck(checkName, m.Lock.Check)
 	}

@@ -85,8 +85,8 @@ func TestReplicaIsNotReadyOnARedisThatWouldRefuseTheLease(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer m.Close()
-	r := &readiness{lock: kubelock.Config{Config: candidate.Config{Manager: m, Name: "id"}, LeaseDuration: time.Minute}}
-	lock, err := kubelock.New(r.lock)
+	r := &readiness{lock: &kubelock.Config{Config: candidate.Config{Manager: m, Name: "id"}, LeaseDuration: time.Minute}}
+	lock, err := kubelock.New(*r.lock)
 	if err != nil {
 		t.Fatal(err)
 	}

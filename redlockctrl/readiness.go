@@ -11,6 +11,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/internal/kubelock"
+	"github.com/ndyakov/go-redlock/internal/outage"
 )
 
 // readiness finds out whether this replica could lead. Once is enough: it stops a rollout with a bad Secret, and a later outage of
@@ -20,7 +21,7 @@ import (
 // The cache may need one, and Runnables start only after the cache, so readiness is no Runnable. A FenceFloor may need one too, so
 // readiness waits for the floor only in a manager without webhooks.
 type readiness struct {
-	lock        kubelock.Config
+	lock        *kubelock.Config
 	probeStores func(context.Context) error
 
 	hasWebhooks   atomic.Bool
@@ -31,14 +32,14 @@ type readiness struct {
 var errNotShown = errors.New("this replica has not yet shown that it could lead: see its log")
 
 func (r *readiness) run(ctx context.Context) {
-	for logged := (time.Time{}); ctx.Err() == nil; backoff.Sleep(ctx, r.lock.RetryPeriod) {
+	var failures outage.Tracker
+	for ; ctx.Err() == nil; backoff.Sleep(ctx, r.lock.RetryPeriod) {
 		err := r.probe(ctx)
 		if err == nil {
 			r.couldLead.Store(true)
 			return
 		}
-		if ctx.Err() == nil && time.Since(logged) > time.Minute {
-			logged = time.Now()
+		if news, _ := failures.Record(true, time.Now()); news != outage.NoNews && ctx.Err() == nil {
 			r.lock.Logger.Error(err, "Not ready: this replica could not lead")
 		}
 	}

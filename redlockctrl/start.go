@@ -10,6 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/metrics"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/kubelock"
 )
 
 // lossGrace is how long the Runnables have after a loss. If they return in time the lost lease is released, and the next leader need
@@ -44,7 +45,7 @@ func (m *Manager) Start(ctx context.Context) error {
 	defer cancel()
 	group.Go(func() { m.ready.run(background) })
 	group.Go(func() { m.events.run(background) })
-	group.Go(func() { m.core.EndCrashedTerm(background) })
+	group.Go(func() { (*kubelock.Lock)(m.Lock).EndCrashedTerm(background) })
 	for _, c := range m.collectors {
 		if err := metrics.Registry.Register(c); err != nil { // Another candidate in this process may have registered the same metrics.
 			m.GetLogger().Error(err, "The metrics of the election are not served")

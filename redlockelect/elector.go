@@ -18,8 +18,7 @@ import (
 // Elector runs the elections of a process. The zero value is ready to use. It is safe for concurrent use once the flags are parsed,
 // and must not be copied.
 type Elector struct {
-	settings settings
-	hasFlags bool
+	flags *settings // It is nil before BindFlags.
 
 	mu        sync.Mutex
 	running   []*run
@@ -37,10 +36,11 @@ type settings struct {
 // --leader-elect-redis-max-api-outage and --leader-elect-redis-proof-of-death. They mean the same as in package redlockctrl. A flag
 // overrides its variable, and the variables work without this call.
 func (e *Elector) BindFlags(flags *flag.FlagSet) {
-	e.settings, e.hasFlags = defaults(), true
-	e.settings.redis.BindFlags(flags, leaderflags.Prefix)
-	leaderflags.MaxAPIOutage(&e.settings.maxAPIOutage).Bind(flags, leaderflags.Prefix)
-	leaderflags.BindProofOfDeath(flags, leaderflags.Prefix, &e.settings.noProofOfDeath)
+	s := defaults()
+	e.flags = &s
+	s.redis.BindFlags(flags, leaderflags.Prefix)
+	leaderflags.MaxAPIOutage(&s.maxAPIOutage).Bind(flags, leaderflags.Prefix)
+	leaderflags.BindProofOfDeath(flags, leaderflags.Prefix, &s.noProofOfDeath)
 }
 
 // defaults expects that Redis may lose its data, as a manager does.
@@ -51,8 +51,8 @@ func defaults() (s settings) {
 
 func (e *Elector) readSettings() (settings, error) {
 	s := defaults()
-	if e.hasFlags {
-		s = e.settings
+	if e.flags != nil {
+		s = *e.flags
 	}
 	if err := s.redis.ReadEnvironment(); err != nil {
 		return s, err

@@ -126,8 +126,13 @@ func (e *Elector) remove(r *run) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.running = slices.DeleteFunc(e.running, func(other *run) bool { return other == r })
+	last := r.lock.LastTerm()
+	if last == (kubelock.LastTerm{}) {
+		delete(e.lastTerms, r.lease)
+		return
+	}
 	if e.lastTerms == nil {
 		e.lastTerms = make(map[leaseID]kubelock.LastTerm)
 	}
-	e.lastTerms[r.lease] = r.lock.LastTerm()
+	e.lastTerms[r.lease] = last
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"strings"
 	"time"
 
@@ -30,6 +31,9 @@ type globals struct {
 	prepared bool         // the command line is valid
 	log      logr.Logger
 	level    slog.LevelVar // of log
+
+	// laterSignals delivers each SIGINT or SIGTERM after the first.
+	laterSignals <-chan os.Signal
 }
 
 func (g *globals) addTo(flags *pflag.FlagSet) {

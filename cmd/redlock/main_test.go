@@ -54,7 +54,7 @@ func runLine(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	var out, errs bytes.Buffer
-	code = execute(ctx, args, &out, &errs)
+	code = execute(ctx, nil, args, &out, &errs)
 	return code, out.String(), errs.String()
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -82,8 +83,8 @@ func newRootCommand(g *globals) *cobra.Command {
 }
 
 // execute runs the command line args and returns the exit code. An error is one line on stderr.
-func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	g := &globals{stderr: watchPipe(hideInMessages(stderr, args))}
+func execute(ctx context.Context, laterSignals <-chan os.Signal, args []string, stdout, stderr io.Writer) int {
+	g := &globals{stderr: watchPipe(hideInMessages(stderr, args)), laterSignals: laterSignals}
 	root := newRootCommand(g)
 	if slices.ContainsFunc(args, isNegation) {
 		root.SuggestionsMinimumDistance = 1 // By default cobra takes "un" for a typo, and suggests the opposite command.

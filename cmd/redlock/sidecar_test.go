@@ -86,7 +86,7 @@ func serve(t *testing.T, args ...string) (url string, interrupt func() (code int
 	ended := make(chan int, 1)
 	go func() {
 		defer w.Close()
-		ended <- execute(ctx, append(args, "--listen", "127.0.0.1:0", "--log-format", "json"), io.Discard, w)
+		ended <- execute(ctx, nil, append(args, "--listen", "127.0.0.1:0", "--log-format", "json"), io.Discard, w)
 	}()
 	interrupt = sync.OnceValue(func() int { cancel(); return <-ended })
 	t.Cleanup(func() { interrupt() })

@@ -24,7 +24,7 @@ func TestCommandThatASignalEndsSaysNothing(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(exitStatus(128 + 15))
 	var stderr strings.Builder
-	if code := execute(ctx, []string{"step-down", "job", "--redis", redistest.Single(t)}, io.Discard, &stderr); code != 128+15 || stderr.String() != "" {
+	if code := execute(ctx, nil, []string{"step-down", "job", "--redis", redistest.Single(t)}, io.Discard, &stderr); code != 128+15 || stderr.String() != "" {
 		t.Errorf("exit code %d: %s", code, stderr.String())
 	}
 }

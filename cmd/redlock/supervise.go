@@ -34,7 +34,7 @@ func catchSignals() chan os.Signal {
 // supervise tells the watchdog of renewals until the command has ended. It reports whether redlock was told to end, or a signal that
 // it passed on has ended the command. That is so after SIGQUIT, with which some services are stopped, and when the terminal is closed.
 //
-// The first SIGINT or SIGTERM ends ctx, and the cause of ctx delivers the later signals. So no signal is missed before the command starts,
+// The first SIGINT or SIGTERM ends ctx, and only then are the later signals read. So no signal is missed before the command starts,
 // and no signal is passed on twice.
 func (r *runner) supervise(ctx, leading context.Context, command *watchdog.Command, signals <-chan os.Signal) (interrupted bool) {
 	renewals := time.NewTicker(r.leaseDuration / 60)
@@ -52,7 +52,7 @@ func (r *runner) supervise(ctx, leading context.Context, command *watchdog.Comma
 			command.Signal(passed)
 		}
 	}
-	var first interruption
+	var later <-chan os.Signal
 	stopped, over := ctx.Done(), leading.Done()
 	for {
 		select {
@@ -68,11 +68,13 @@ func (r *runner) supervise(ctx, leading context.Context, command *watchdog.Comma
 			command.Extend(until)
 		case sig := <-signals:
 			pass(sig)
-		case sig := <-first.later:
+		case sig := <-later:
 			pass(sig)
 		case <-stopped:
 			stopped = nil
+			var first interruption
 			if errors.As(context.Cause(ctx), &first) {
+				later = r.g.laterSignals
 				pass(first.signal)
 			} else {
 				command.Stop()

@@ -58,7 +58,7 @@ func background(t *testing.T, args ...string) (lines *bufio.Scanner, interrupt f
 	code := make(chan int, 1)
 	go func() {
 		defer w.Close()
-		code <- execute(ctx, args, w, io.Discard)
+		code <- execute(ctx, nil, args, w, io.Discard)
 	}()
 	t.Cleanup(func() { cancel(); _ = r.Close() })
 	return bufio.NewScanner(r), func() int { cancel(); _ = r.Close(); return <-code }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/redis/go-redis/v9"
 
@@ -59,10 +58,8 @@ func IsClosed(err error) bool {
 // Explain returns the text of err for a person. With a single Redis it leaves out the count of votes.
 func Explain(err error) string {
 	var q *redlock.QuorumError
-	if errors.As(err, &q) && q.Required == 1 {
-		if _, ofNode, ok := strings.Cut(q.Error(), "; node 0: "); ok {
-			return ofNode
-		}
+	if errors.As(err, &q) && q.Required == 1 && q.NodeErrors[0] != nil {
+		return leases.WithAdvice(q.NodeErrors[0]).Error()
 	}
 	return err.Error()
 }

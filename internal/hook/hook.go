@@ -35,6 +35,9 @@ type Leases[Lock, Witness, Holder any] struct {
 
 	// RefusesUser reports whether the error of a node says that the password is wrong, or that the user lacks a right.
 	RefusesUser func(error) bool
+
+	// WithAdvice adds a remedy to the error of a node, if one is known.
+	WithAdvice func(error) error
 }
 
 // Subscription hears of the releases of one lease, until it is closed.

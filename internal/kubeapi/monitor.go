@@ -12,6 +12,8 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/ndyakov/go-redlock/internal/outage"
 )
 
 // Config configures a Monitor.
@@ -50,7 +52,7 @@ type Monitor struct {
 	renew      func()          // Lead sets renew for the length of a term.
 	waits      context.Context // Requests may wait until it ends. It is nil before Run.
 	hasWatched bool
-	awaySince  time.Time // awaySince is zero unless the log says that requests wait.
+	outage     outage.Tracker
 }
 
 // NewMonitor returns a Monitor. It does no I/O.

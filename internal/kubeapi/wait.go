@@ -3,6 +3,8 @@ package kubeapi
 import (
 	"context"
 	"time"
+
+	"github.com/ndyakov/go-redlock/internal/outage"
 )
 
 // awaitRecovery takes the failure of a request of the program. If an outage is the cause, it waits until that is over, and reports true.
@@ -55,29 +57,26 @@ func (m *Monitor) addWaiter(kind Kind) (waits context.Context) {
 // logOutage logs one line for each outage, in the place of the errors that the waiting requests would have caused.
 func (m *Monitor) logOutage(cause error) {
 	m.mu.Lock()
-	isNew := m.awaySince.IsZero()
-	if isNew {
-		m.awaySince = time.Now()
-	}
+	news, _ := m.outage.Record(true, time.Now())
 	m.mu.Unlock()
-	if isNew {
+	if news == outage.Begins {
 		m.cfg.Log("Requests to the API server fail; they wait until it serves them again", "reason", cause.Error())
 	}
 }
 
 func (m *Monitor) logRecovery() {
 	d := m.cfg.Durations()
-	var since time.Time
+	news, lasted := outage.NoNews, ""
 	m.mu.Lock()
 	needed := Read
 	if m.renew != nil {
 		needed = Write
 	}
 	if judge(m.history, needed, d, time.Now()) == fine {
-		since, m.awaySince = m.awaySince, time.Time{}
+		news, lasted = m.outage.Record(false, time.Now())
 	}
 	m.mu.Unlock()
-	if !since.IsZero() {
-		m.cfg.Log("The API server serves requests again", "after", time.Since(since).Round(time.Second/10).String())
+	if news == outage.Ends {
+		m.cfg.Log("The API server serves requests again", "after", lasted)
 	}
 }

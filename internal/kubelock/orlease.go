@@ -13,6 +13,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kubelease"
 	"github.com/ndyakov/go-redlock/internal/orlease"
+	"github.com/ndyakov/go-redlock/internal/outage"
 	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
@@ -28,7 +29,7 @@ type orLeaseStore struct {
 	// freeSince is since when this candidate may take the Lease, or zero while it may not.
 	freeSince time.Time
 
-	redisLog, waitLog outageLog
+	redisLog, waitLog outage.Tracker
 }
 
 // Logs and metrics use these names for the stores.
@@ -147,7 +148,7 @@ func (s *orLeaseStore) observeRedis(ctx context.Context) {
 		shown = orlease.Unknown
 	}
 	s.advanceClock()
-	s.follower.RecordRedis(shown, lease.Server)
+	s.follower.RecordRedis(shown)
 	if shown != orlease.HasLeader { // A leader of another cluster must not be challenged.
 		observed.Holder = candidate.Holder{}
 	}
@@ -200,7 +201,7 @@ func (s *orLeaseStore) checkVacancy(ctx context.Context) {
 	err := s.candidate.CheckVacancy(ctx, s.delayDuration(), s.request())
 	s.advanceClock()
 	if err == nil {
-		s.follower.RecordVacancy(s.follower.Lease.Server)
+		s.follower.RecordVacancy()
 	} else if !candidate.IsContended(err) {
 		s.redisErr = err
 	}
@@ -281,7 +282,7 @@ func (s *orLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) (
 		won.ReleasedEpoch = s.epoch
 	}
 	s.epoch, s.freeSince = claim.Epoch, time.Time{}
-	s.redisLog, s.waitLog = outageLog{}, outageLog{}
+	s.redisLog, s.waitLog = outage.Tracker{}, outage.Tracker{}
 	t := newOrLeaseTerm(s, won, holding, claim, sent)
 	won.Lease = t
 	if s.redisErr == nil { // The copy is stored now, so that the work finds its term in Redis when it begins.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/orlease"
+	"github.com/ndyakov/go-redlock/internal/outage"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -20,12 +21,12 @@ func (s *orLeaseStore) logRedis(err error) {
 	if errors.Is(err, context.Canceled) {
 		return
 	}
-	switch news, lasted := s.redisLog.record(err != nil, time.Now()); {
-	case news == outageBegins:
+	switch news, lasted := s.redisLog.Record(err != nil, time.Now()); {
+	case news == outage.Begins:
 		s.info("Redis cannot be used; following the Kubernetes Lease alone", "reason", candidate.Explain(err))
-	case news == outageLasts && s.waitLog == outageLog{}: // Stay silent while logWait logs reminders with the same error.
+	case news == outage.Lasts && s.waitLog == outage.Tracker{}: // Stay silent while logWait logs reminders with the same error.
 		s.info("Redis still cannot be used", "for", lasted, "reason", candidate.Explain(err))
-	case news == outageEnds:
+	case news == outage.Ends:
 		s.info("Redis can be used again", "after", lasted)
 	}
 }
@@ -37,8 +38,8 @@ func (s *orLeaseStore) logWait() {
 	if isOverdue && s.redisErr == nil { // The follower sees the leader, or will soon pass its vacancy check.
 		return
 	}
-	news, _ := s.waitLog.record(isOverdue, time.Now())
-	if news != outageBegins && news != outageLasts {
+	news, _ := s.waitLog.Record(isOverdue, time.Now())
+	if news != outage.Begins && news != outage.Lasts {
 		return
 	}
 	const message = "Waiting for a leader that may still live on Redis: it does not renew the Kubernetes Lease, " +
@@ -47,7 +48,7 @@ func (s *orLeaseStore) logWait() {
 	remedy := fmt.Sprintf("if you are sure that the leader's process is dead, run: kubectl patch lease -n %s %s -p 'spec: {holderIdentity: null}'",
 		s.cfg.Namespace, s.candidate.LeaseName)
 	s.info(message, "leader", leader, "reason", reason, "left", left.String(), "maxAPIOutage", f.Lease.Duration.String(), "remedy", remedy)
-	if news == outageBegins {
+	if news == outage.Begins {
 		s.recordEvent(corev1.EventTypeWarning, "WaitingForLeader",
 			fmt.Sprintf("%s waits for up to %v more, because %s may still lead on Redis, which it cannot check (%s); %s",
 				s.cfg.Identity, left, leader, reason, remedy))
@@ -64,14 +65,14 @@ func (t *orLeaseTerm) recordProblem(store string, err error) (hasChanged bool) {
 	t.mu.Unlock()
 
 	switch epoch := t.term.Epoch; news {
-	case outageBegins:
+	case outage.Begins:
 		t.store.info("Lost one store; "+t.outlook(store), "store", store, "epoch", epoch, "reason", candidate.Explain(err))
-	case outageLasts:
+	case outage.Lasts:
 		t.store.info("Still without one store; "+t.outlook(store), "store", store, "epoch", epoch, "for", lasted, "reason", candidate.Explain(err))
-	case outageEnds:
+	case outage.Ends:
 		t.store.info("Took a store back", "store", store, "epoch", epoch, "after", lasted)
 	}
-	return news == outageBegins || news == outageEnds
+	return news == outage.Begins || news == outage.Ends
 }
 
 // outlook says what the loss of a store means for the term.

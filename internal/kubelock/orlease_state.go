@@ -9,6 +9,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kubelease"
 	"github.com/ndyakov/go-redlock/internal/orlease"
+	"github.com/ndyakov/go-redlock/internal/outage"
 	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
@@ -99,14 +100,14 @@ func (l *leaseState) validity(r *redisState, now time.Time) orlease.Validity {
 // renewalStatus has the result of the last renewal in one store.
 type renewalStatus struct {
 	err error
-	log outageLog
+	log outage.Tracker
 }
 
 // record takes the result of a renewal, and returns what to log.
-func (s *renewalStatus) record(err error, now time.Time) (news outageNews, lasted string) {
+func (s *renewalStatus) record(err error, now time.Time) (news outage.News, lasted string) {
 	if errors.Is(err, errRedisTaken) && !errors.Is(s.err, errRedisTaken) { // This cause needs another remedy, so it is logged at once.
-		s.log = outageLog{}
+		s.log = outage.Tracker{}
 	}
 	s.err = err
-	return s.log.record(err != nil, now)
+	return s.log.Record(err != nil, now)
 }

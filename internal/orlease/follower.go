@@ -99,10 +99,7 @@ func (f *Follower) RecordMissing(leaseDuration time.Duration) {
 
 // RecordRedis records a read of Redis. If another term has held the key on the marked server for a LeaseDuration, the leader's copy
 // must have expired.
-func (f *Follower) RecordRedis(r Redis, server string) {
-	if f.Lease.Server != "" && server != f.Lease.Server {
-		r = Unknown
-	}
+func (f *Follower) RecordRedis(r Redis) {
 	if f.Redis = r; r != HasOther {
 		f.OtherFor = 0
 	}
@@ -111,12 +108,8 @@ func (f *Follower) RecordRedis(r Redis, server string) {
 	}
 }
 
-// RecordVacancy records that the step CheckVacancy has acquired the lease on this server.
-func (f *Follower) RecordVacancy(server string) {
-	if f.Lease.NeedsRedis || server == f.Lease.Server {
-		f.HasCopyEnded = true
-	}
-}
+// RecordVacancy records that the step CheckVacancy has acquired the lease. With a mark, that must have been on the marked server.
+func (f *Follower) RecordVacancy() { f.HasCopyEnded = true }
 
 // Next returns the next step.
 func (f *Follower) Next() Step {

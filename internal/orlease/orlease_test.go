@@ -14,47 +14,44 @@ var (
 )
 
 // poll reads both stores once per second, for d.
-func poll(f *Follower, d time.Duration, r Redis, server string) {
-	f.RecordRedis(r, server)
+func poll(f *Follower, d time.Duration, r Redis) {
+	f.RecordRedis(r)
 	for ; d > 0; d -= time.Second {
 		f.Pass(time.Second)
 		f.RecordLease(f.Lease)
-		f.RecordRedis(r, server)
+		f.RecordRedis(r)
 	}
 }
 
 func TestFollowerTakesItsNextStep(t *testing.T) {
 	for name, c := range map[string]struct {
-		lease  Lease
-		after  time.Duration
-		redis  Redis
-		server string
-		proof  string // the server of a proof that follows
-		want   Step
+		lease    Lease
+		after    time.Duration
+		redis    Redis
+		isVacant bool // A vacancy check succeeds at the end.
+		want     Step
 	}{
 		"a released Lease needs no Redis":          {lease: Lease{Version: "1"}, want: Take},
 		"a held Lease is valid":                    {lease: plain, after: short - time.Second, redis: Free, want: Wait},
 		"Redis does not keep an expired Lease":     {lease: plain, after: short, redis: HasLeader, want: Take},
 		"a marked Lease is valid for longer":       {lease: marked, after: long - time.Second, want: Wait},
 		"a marked Lease expires":                   {lease: marked, after: long, want: Take},
-		"a free Redis needs a proof":               {lease: marked, after: short, redis: Free, server: "s", want: CheckVacancy},
-		"another server proves nothing":            {lease: marked, after: short, redis: Free, server: "t", proof: "t", want: Wait},
-		"a proof shortens the wait":                {lease: marked, after: short, proof: "s", want: Take},
-		"a proof does not end the wait":            {lease: marked, after: short - time.Second, proof: "s", want: Wait},
-		"another term is a proof":                  {lease: marked, after: short, redis: HasOther, server: "s", want: Take},
-		"another term elsewhere is none":           {lease: marked, after: short, redis: HasOther, server: "t", want: Wait},
-		"a leader on Redis alone is tried":         {lease: marked, after: short, redis: HasLeader, server: "s", want: Write},
+		"a free Redis needs a check":               {lease: marked, after: short, redis: Free, want: CheckVacancy},
+		"a check shortens the wait":                {lease: marked, after: short, isVacant: true, want: Take},
+		"a check does not end the wait":            {lease: marked, after: short - time.Second, isVacant: true, want: Wait},
+		"another term replaces the check":          {lease: marked, after: short, redis: HasOther, want: Take},
+		"a leader on Redis alone is tried":         {lease: marked, after: short, redis: HasLeader, want: Write},
 		"an old leader may live on Redis for ever": {lease: old, after: 2 * long, want: Wait},
 		"an old leader may return to Redis":        {lease: old, after: short - time.Second, redis: Free, want: Wait},
-		"an old leader needs a proof":              {lease: old, after: short, redis: Free, want: CheckVacancy},
-		"an old leader has no server":              {lease: old, after: short, proof: "t", want: Take},
-		"another term is no proof against it":      {lease: old, after: long, redis: HasOther, want: Wait},
+		"an old leader needs a check":              {lease: old, after: short, redis: Free, want: CheckVacancy},
+		"a check ends the wait for an old leader":  {lease: old, after: short, isVacant: true, want: Take},
+		"another term does not end that wait":      {lease: old, after: long, redis: HasOther, want: Wait},
 	} {
 		var f Follower
 		f.RecordLease(c.lease)
-		poll(&f, c.after, c.redis, c.server)
-		if c.proof != "" {
-			f.RecordVacancy(c.proof)
+		poll(&f, c.after, c.redis)
+		if c.isVacant {
+			f.RecordVacancy()
 		}
 		if got := f.Next(); got != c.want {
 			t.Errorf("%s: step %d, want %d", name, got, c.want)
@@ -65,7 +62,7 @@ func TestFollowerTakesItsNextStep(t *testing.T) {
 func TestFollowerAsksOnlyAfterTwoWritesBetweenWhichTheLeaderHadTime(t *testing.T) {
 	var f Follower
 	f.RecordLease(marked)
-	passes := func(d time.Duration) func() { return func() { poll(&f, d, HasLeader, "s") } }
+	passes := func(d time.Duration) func() { return func() { poll(&f, d, HasLeader) } }
 	confirmed, refused := func() { f.RecordWrite(true, 0) }, func() { f.RecordWrite(false, 0) }
 	for i, step := range []struct {
 		do   func()
@@ -94,7 +91,7 @@ func TestOutageCountsForADeadLeaderAndNotAgainstOneThatLives(t *testing.T) {
 		f.RecordFailure()
 		f.Pass(time.Minute)
 		f.RecordLease(lease)
-		f.RecordRedis(HasLeader, "s")
+		f.RecordRedis(HasLeader)
 		if got := f.Next(); got != want {
 			t.Errorf("%+v: step %d, want %d", lease, got, want)
 		}

@@ -66,9 +66,9 @@ func (p Place) hasServer(r Report) bool {
 }
 
 // Locate returns the Place of a copy by the latest report of each node, which is nil if the node has sent none. It returns an error if
-// too few nodes count.
-func Locate(reports []*Report, epoch uint64) (Place, error) {
-	p := Place{Quorum: len(reports)/2 + 1, Epoch: epoch, ReplID: Majority}
+// fewer than quorum nodes count.
+func Locate(reports []*Report, quorum int, epoch uint64) (Place, error) {
+	p := Place{Quorum: quorum, Epoch: epoch, ReplID: Majority}
 	var obstacle error
 	for _, r := range reports {
 		if r == nil {

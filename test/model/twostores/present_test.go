@@ -167,13 +167,16 @@ func (t *turn) receiveAsPresent(r request) {
 func (t *turn) recordRedis(r request) {
 	p := t.me()
 	f, name := p.view.follower(), serverNames[r.server]
-	if t.fault == provesOnAnyServer {
-		name = f.Lease.Server
-	}
-	if r.operation == prove || t.fault == otherTermProvesAtOnce && r.shows == orlease.HasOther {
-		f.RecordVacancy(name)
-	} else {
-		f.RecordRedis(r.shows, name)
+	isMarked := name == f.Lease.Server || t.fault == provesOnAnyServer // The product decides this with wire.Place.Check.
+	switch {
+	case r.operation == prove || t.fault == otherTermProvesAtOnce && r.shows == orlease.HasOther:
+		if isMarked || f.Lease.NeedsRedis {
+			f.RecordVacancy()
+		}
+	case isMarked || f.Lease.Server == "":
+		f.RecordRedis(r.shows)
+	default:
+		f.RecordRedis(orlease.Unknown)
 	}
 	if r.operation == readKey && f.HasCopyEnded && !p.view.isProven {
 		t.reached |= proofByOtherTerm
