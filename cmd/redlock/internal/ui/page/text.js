@@ -22,10 +22,11 @@ export function short(identity) {
   return identity.replace(/_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/, "");
 }
 
+// duration uses no-break spaces, so that a number stays on the line of its unit.
 export function duration(ms) {
   const s = Math.max(0, Math.round(ms / 1000));
   const [d, h, min] = [Math.floor(s / 86400), Math.floor(s / 3600) % 24, Math.floor(s / 60) % 60];
-  if (d) return `${d} d ${h} h`;
-  if (h) return `${h} h ${min} min`;
-  return min ? `${min} min` : `${s} s`;
+  if (d) return `${d}\u00a0d ${h}\u00a0h`;
+  if (h) return `${h}\u00a0h ${min}\u00a0min`;
+  return min ? `${min}\u00a0min` : `${s}\u00a0s`;
 }
