@@ -146,6 +146,23 @@ func TestUnlockDoesNotWaitForANodeThatIsDown(t *testing.T) {
 	}
 }
 
+func TestUnlockWaitsOneTimeoutAtMostForANodeThatHasJustFailed(t *testing.T) {
+	for _, fail := range []func(*bubble.Link){(*bubble.Link).Cut, (*bubble.Link).Silence} {
+		inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
+			p := w.instance(t, redlock.Config{OperationTimeout: time.Second})
+			l := p.NewLock("k")
+			must.Succeed(t, l.TryLock(t.Context()))
+			synctest.Wait()
+			fail(p.links[2])
+			begin := time.Now()
+			q := quorumError(t, l.Unlock(t.Context()))
+			if took := time.Since(begin); took > time.Second || q.NodeErrors[2] == nil {
+				t.Errorf("after %v: %v", took, q)
+			}
+		})
+	}
+}
+
 func TestStopRenewingLeavesOneLeaseToExpire(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		var renewals atomic.Int32

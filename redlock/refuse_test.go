@@ -106,15 +106,29 @@ func TestRefusedPassword(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "WRONGPASS") || !strings.Contains(err.Error(), "password of the client") {
 		t.Errorf("error is %v", err)
 	}
-	if d := time.Since(begin); d < expiry || d > expiry+2*time.Second {
+	if d := time.Since(begin); d < expiry {
 		t.Errorf("given up after %v", d)
 	}
 
 	acquired := make(chan error, 1)
-	async(t, func() { acquired <- m.NewLock("k").Lock(t.Context()) })
+	async(t, func() { acquired <- m.NewLock("k", redlock.WithExpiry(time.Hour)).Lock(t.Context()) })
 	time.Sleep(expiry / 2)
 	change("new")
 	must.Succeed(t, <-acquired)
+}
+
+func TestRefusedPasswordEndsTheWaitAfterOneExpiry(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, w world) {
+		const expiry = 10 * time.Second
+		for _, server := range w {
+			server.RequireAuth("unknown to the client")
+		}
+		begin := time.Now()
+		err := w.instance(t, redlock.Config{Expiry: expiry}).NewLock("k").Lock(t.Context())
+		if took := time.Since(begin); err == nil || took < expiry || took > expiry+2*time.Second {
+			t.Errorf("Lock returns %v after %v", err, took)
+		}
+	})
 }
 
 func TestBusyHandleReturnsAtOnce(t *testing.T) {

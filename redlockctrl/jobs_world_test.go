@@ -67,6 +67,7 @@ const (
 	apiRefuses
 	apiHangs
 	apiRefusesWrites
+	apiHangsForPods
 )
 
 type jobPod struct {
@@ -75,12 +76,18 @@ type jobPod struct {
 	api   *leaseserver.Client
 	fault atomic.Int32
 	stop  func() // It returns when Start has.
+
+	running sync.WaitGroup
+	result  error // It is set when running is done.
 }
 
 // start starts a Pod, and returns a second later.
-func (w *jobWorld) start(c Config) *jobPod {
+func (w *jobWorld) start(c Config, changes ...func(*jobPod)) *jobPod {
 	w.t.Helper()
 	p := &jobPod{api: &leaseserver.Client{Server: w.api}}
+	for _, change := range changes {
+		change(p)
+	}
 	leases, err := redlock.NewSingle(bubble.NewLink(w.redis).Client(w.t))
 	if err != nil {
 		w.t.Fatal(err)
@@ -98,11 +105,10 @@ func (w *jobWorld) start(c Config) *jobPod {
 		w.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(w.t.Context())
-	var running sync.WaitGroup
-	running.Go(func() { _ = p.Start(ctx) })
+	p.running.Go(func() { p.result = p.Start(ctx) })
 	p.stop = func() {
 		cancel()
-		running.Wait()
+		p.running.Wait()
 	}
 	w.t.Cleanup(p.stop)
 	time.Sleep(time.Second)
@@ -125,7 +131,7 @@ func (p *jobPod) RoundTrip(r *http.Request) (*http.Response, error) {
 	switch fault := p.fault.Load(); {
 	case fault == apiRefuses || fault == apiRefusesWrites && r.Method != http.MethodGet:
 		return nil, errors.New("no route to host")
-	case fault == apiHangs:
+	case fault == apiHangs || fault == apiHangsForPods && strings.Contains(r.URL.Path, "/pods"):
 		<-r.Context().Done()
 		return nil, r.Context().Err()
 	}

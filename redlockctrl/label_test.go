@@ -1,7 +1,6 @@
 package redlockctrl
 
 import (
-	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -10,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/go-logr/logr/funcr"
@@ -67,16 +67,13 @@ func TestLabelOutsideOfAPodCostsOneLine(t *testing.T) {
 
 // podServer is an API server with one Pod.
 type podServer struct {
-	isAway, hangs, isLabelled atomic.Bool
+	isAway, isLabelled atomic.Bool
 }
 
 func (s *podServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	switch {
 	case !strings.Contains(r.URL.Path, "/pods"):
-	case s.hangs.Load():
-		<-r.Context().Done()
-		return
 	case s.isAway.Load():
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return
@@ -88,7 +85,7 @@ func (s *podServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // startLabelled returns a leader whose label is set, after an API server that was away at its election.
-func startLabelled(t *testing.T, redis *redistest.Server) (r replica, pods *podServer, stop func()) {
+func startLabelled(t *testing.T, redis *redistest.Server) (r replica, pods *podServer) {
 	t.Helper()
 	t.Setenv("POD_NAMESPACE", "ns")
 	pods = new(podServer)
@@ -102,33 +99,32 @@ func startLabelled(t *testing.T, redis *redistest.Server) (r replica, pods *podS
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, stop := context.WithCancel(t.Context())
 	r = replica{mgr, t, make(chan error, 1)}
-	go func() { r.stopped <- r.Start(ctx) }()
+	go func() { r.stopped <- r.Start(t.Context()) }()
 	receive(t, r.Elected())
 	pods.isAway.Store(false)
 	wait.For(t, "the Pod has the label", pods.isLabelled.Load)
-	return r, pods, stop
+	return r, pods
 }
 
 func TestLabelDelaysTheReleaseOnlyForItsGrace(t *testing.T) {
-	redis := redistest.Start(t)
-	r, pods, stop := startLabelled(t, redis)
-	pods.hangs.Store(true)
-	began := time.Now()
-	stop()
-	wait.For(t, "the lease is released", func() bool { return redis.Client().Exists(t.Context(), "{ns/eu}:lease").Val() == 0 })
-	if took := time.Since(began); took < labelGrace || took > 4*labelGrace {
-		t.Errorf("the release took %v", took)
-	}
-	if err := receive(t, r.stopped); err != nil {
-		t.Errorf("Start returns %v", err)
-	}
+	t.Setenv("POD_NAMESPACE", "ns")
+	synctest.Test(t, func(t *testing.T) {
+		w := newJobWorld(t, time.Hour)
+		p := w.start(Config{Label: "leader-of", Durable: true})
+		receive(t, p.Elected())
+		p.fault.Store(apiHangsForPods)
+		began := time.Now()
+		p.stop()
+		if took := time.Since(began); took != labelGrace || p.result != nil || w.redis.Exists("{ns/id}:lease") {
+			t.Errorf("Start returns %v after %v, and leaves the keys %q", p.result, took, w.redis.Keys())
+		}
+	})
 }
 
 func TestLabelIsRemovedAfterALoss(t *testing.T) {
 	redis := redistest.Start(t)
-	r, pods, _ := startLabelled(t, redis)
+	r, pods := startLabelled(t, redis)
 	redis.Client().Del(t.Context(), "{ns/eu}:lease")
 	if err := receive(t, r.stopped); !errors.Is(err, election.ErrLost) {
 		t.Errorf("Start returns %v", err)

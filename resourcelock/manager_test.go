@@ -25,6 +25,7 @@ import (
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -383,42 +384,27 @@ func TestDeletedLeaseStopsAManagerWithoutTheRunnable(t *testing.T) {
 
 // The managers are unmodified, with client-go's durations.
 func TestHandoverBetweenManagersTakesMilliseconds(t *testing.T) {
-	t.Parallel()
-	for name, addrs := range map[string][]string{"single": {redistest.Single(t)}, "Redlock": redistest.Redlock(t)} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			lease, d := redistest.Key(t), new(diary)
-			run := func(id string) (stop func(), result <-chan error) {
-				lock := newLock(t, realManager(t, addrs...), lease, id)
-				m := newCtrlManager(t, lock)
-				for _, r := range []manager.Runnable{lock, &work{id, d, lock}} {
-					if err := m.Add(r); err != nil {
-						t.Fatal(err)
-					}
-				}
-				return start(t, m)
+	inBoth(t, func(t *testing.T, s servers) {
+		d := new(diary)
+		run := func(id string) (stop func(), result <-chan error) {
+			lock := newLock(t, s.manager(t), "name", id)
+			m := newCtrlManager(t, lock)
+			must.Succeed(t, errors.Join(m.Add(lock), m.Add(&work{id, d, lock})))
+			return start(t, m)
+		}
+		stop, result := run("0")
+		d.await(t, "0 begins under epoch 1")
+		for i := 1; i <= 3; i++ {
+			nextStop, nextResult := run(fmt.Sprint(i))
+			time.Sleep(5 * time.Second) // The follower has then read the lease once, and waits.
+			stop()
+			must.Succeed(t, <-result)
+			ended := time.Now()
+			d.await(t, fmt.Sprintf("%d begins under epoch %d", i, i+1))
+			if took := time.Since(ended); took > 50*time.Millisecond {
+				t.Errorf("the next manager begins after %v", took)
 			}
-			const handovers = 3
-			var took []time.Duration
-			stop, result := run("0")
-			for i := range handovers {
-				d.await(t, fmt.Sprintf("%d begins under epoch %d", i, i+1))
-				nextStop, nextResult := run(fmt.Sprint(i + 1))
-				time.Sleep(5 * time.Second) // it has read the lease once, and waits
-				stop()
-				if err := <-result; err != nil {
-					t.Fatal(err)
-				}
-				ended := time.Now()
-				d.await(t, fmt.Sprintf("%d begins under epoch %d", i+1, i+2))
-				took = append(took, time.Since(ended))
-				stop, result = nextStop, nextResult
-			}
-			slices.Sort(took)
-			t.Logf("handovers took %v after the old manager had stopped", took)
-			if median := took[len(took)/2]; median > time.Second { // with polling it takes 2s or more
-				t.Errorf("the median is %v", median)
-			}
-		})
-	}
+			stop, result = nextStop, nextResult
+		}
+	})
 }

@@ -27,12 +27,8 @@ func TestOneReplicaLeadsAtATime(t *testing.T) {
 		}
 
 		w.awaitListeners(1)
-		at, left := crash(w, second)
-		takeover := w.log.leaderAfter(t, at)
-		third := takeover.by
-		if took := time.Duration(takeover.At - at); took > left+3*short.Retry { // measured by TestCrashTakeover
-			t.Errorf("the takeover took %v, with %v left of the TTL", took, left)
-		}
+		at, _ = crash(w, second)
+		third := w.log.leaderAfter(t, at).by
 		w.work(5, third)
 		if e := third.epoch(); e < 3 || e > 3 && len(w.redis) == 1 { // on several servers an attempt can use an epoch
 			t.Errorf("the epoch of the third term is %d", e)
@@ -143,10 +139,7 @@ func TestDeletedLease(t *testing.T) {
 		for _, s := range w.redis {
 			s.Client().Del(t.Context(), w.leaseKey())
 		}
-		stopped := first.by.await("stopped leading")
-		if took := time.Duration(stopped.At - at); took > short.Retry+time.Second { // before RenewDeadline
-			t.Errorf("the leader stopped after %v", took)
-		}
+		first.by.await("stopped leading")
 		if e := first.by.awaitExit(); !strings.Contains(e.Error, "lease lost") {
 			t.Errorf("the manager ended with %q", e.Error)
 		}

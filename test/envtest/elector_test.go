@@ -18,6 +18,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/fenced"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -130,15 +131,14 @@ func TestElectorInAManager(t *testing.T) {
 		}
 		_, second := b.term(t)
 		w.awaitListeners(1)
-		stopped := time.Now()
 		b.stop()
-		_, third := a.term(t)
-		if took := time.Since(stopped); took > w.durations.Lease/2 {
-			t.Errorf("the handover of a manager that stops took %v", took)
-		}
 		if err := <-b.result; err != nil {
 			t.Errorf("the manager that was stopped: %v", err)
 		}
+		if h, err := candidate.Read(t.Context(), w.leases, candidate.KeysOf(w.namespace, electionName)); err != nil || h.HolderIdentity == "b" {
+			t.Errorf("the manager that was stopped has not released its lease: %v", err)
+		}
+		_, third := a.term(t)
 		if !(first < second && second < third) {
 			t.Errorf("the epochs were %d, %d and %d", first, second, third)
 		}

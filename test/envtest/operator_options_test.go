@@ -51,15 +51,15 @@ func TestOperatorReleasesTheLeaseAfterItsWorkAndOnlyWithReleaseOnCancel(t *testi
 		keeps := w.startPod(by).awaitReady()
 		releases.terminate()
 		ended, began := releases.await("stopped leading").At, keeps.await("leading").At
-		checkWithin(t, "with a release the next leads", ended, began, w.durations.Lease/2)
 		if exit := releases.awaitExit(); exit.Error != "" || began < ended {
 			t.Errorf("the leader ends with %q, or its work after the next has begun", exit.Error)
 		}
 
+		withRelease := time.Duration(began - ended)
 		last := w.startPod(by).awaitReady()
 		at := keeps.terminate()
-		if exit, after := keeps.awaitExit(), time.Duration(last.await("leading").At-at); exit.Error != "" || after < w.durations.Lease/2 {
-			t.Errorf("without a release the leader ends with %q, and the next leads after %v", exit.Error, after)
+		if exit, after := keeps.awaitExit(), time.Duration(last.await("leading").At-at); exit.Error != "" || after < max(w.durations.Lease/2, 2*withRelease) {
+			t.Errorf("without a release the leader ends with %q, and the next leads after %v; with one after %v", exit.Error, after, withRelease)
 		}
 	}, byBoth, byEither)
 }

@@ -226,12 +226,3 @@ func besideLease(t *testing.T, d durations, test func(*testing.T, *world, lockKi
 	}
 	group.Wait()
 }
-
-// checkWithin logs the time between two events, and fails if it is more than limit.
-func checkWithin(t *testing.T, what string, from, to int64, limit time.Duration) {
-	t.Helper()
-	took := time.Duration(to - from).Round(time.Millisecond)
-	if t.Logf("%s after %v", what, took); took > limit {
-		t.Errorf("that is more than %v", limit)
-	}
-}

@@ -122,6 +122,6 @@ func TestOperatorWhoseCacheNeedsItsConversionWebhookGetsReady(t *testing.T) {
 			t.Fatal("the cache has not waited for the webhook: this test shows nothing")
 		}
 		service.Accept()
-		checkWithin(t, "leads", p.await("ready").At, p.await("leading").At, wait.Timeout)
+		p.await("leading")
 	})
 }

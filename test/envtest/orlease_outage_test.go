@@ -26,8 +26,8 @@ func TestOrLeaseKeepsItsTermWhileRedisIsAwayAndRestartsEmpty(t *testing.T) {
 	w.redis[0].RestartEmpty()
 	w.checkSameTerm(leader, follower)
 
-	at := leader.terminate()
-	w.checkReplaced(follower, at, brisk.Lease/2)
+	leader.terminate()
+	w.checkReplaced(follower)
 	leader.awaitExit()
 	if strings.Contains(leader.Log(), "go-redis") {
 		t.Error("go-redis repeats that Redis is away")
@@ -56,7 +56,8 @@ func TestOrLeaseKeepsItsTermWhenRedisFailsOverToAStaleReplica(t *testing.T) {
 	first, leader := w.startTwo()
 	copyData(t, primary, replica)
 	replica.Client().Persist(t.Context(), w.leaseKey()) // however long the next steps take
-	w.checkReplaced(leader, first.terminate(), brisk.Lease)
+	first.terminate()
+	w.checkReplaced(leader)
 	follower := w.startLinked()
 	follower.awaitReady()
 
@@ -128,28 +129,6 @@ func TestOrLeaseKeepsItsTermWhenOnlyTheLeaderLosesRedis(t *testing.T) {
 	})
 }
 
-// A leader that waited for the store that hangs would renew the other one once in a third of the LeaseDuration at best.
-func TestOrLeaseRenewsOneStoreOnTimeWhileTheOtherHangs(t *testing.T) {
-	t.Parallel()
-	d := durations{Lease: 30 * time.Second, Renew: 20 * time.Second, Retry: 500 * time.Millisecond}
-	w := newWorld(t, 1, d)
-	leader := w.startLinked()
-	leader.await("leading")
-	checkRenewals := func(hanging *redistest.Proxy, lastRenewal func() int64) {
-		outages["dropped"](hanging)
-		defer endOutage(hanging)
-		at := now()
-		for range 4 {
-			last := lastRenewal()
-			wait.For(t, "the other store is renewed", func() bool { return lastRenewal() != last })
-		}
-		checkWithin(t, "renewed four times", at, now(), d.Lease/4)
-	}
-	checkRenewals(leader.toRedis, func() int64 { return w.lease().Spec.RenewTime.UnixMicro() })
-	checkRenewals(leader.toAPI, func() int64 { return int64(w.redis[0].Client().PExpireTime(t.Context(), w.leaseKey()).Val()) })
-	w.awaitBothStores(leader.pod)
-}
-
 func TestOrLeaseHasOneLeaderWhenRedisHasTwoPrimaries(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 1, brisk)
@@ -163,7 +142,8 @@ func TestOrLeaseHasOneLeaderWhenRedisHasTwoPrimaries(t *testing.T) {
 
 	w.redis[0] = other // which has never seen an epoch
 	w.leases = w.manager()
-	w.checkReplaced(follower, leader.terminate(), brisk.Lease/2)
+	leader.terminate()
+	w.checkReplaced(follower)
 }
 
 func TestOrLeaseKeepsItsTermWhenTheLeaseIsDeleted(t *testing.T) {

@@ -76,7 +76,7 @@ func TestOrLeaseKnowsItsLeaderAfterTheHolderIsRenamed(t *testing.T) {
 	leader.toAPI.Refuse()
 	time.Sleep(brisk.Lease / 3)
 	w.patchHolder(`"nobody"`)
-	w.checkReplaced(follower, now(), wait.Timeout)
+	w.checkReplaced(follower)
 }
 
 func TestOrLeaseTakesNoProofFromOtherNodesOfRedlock(t *testing.T) {
@@ -95,7 +95,7 @@ func TestOrLeaseTakesNoProofFromOtherNodesOfRedlock(t *testing.T) {
 	time.Sleep(3 * brisk.Retry)
 	leader.crash()
 	w.patchHolder("null") // This is the remedy that the event names.
-	checkWithin(t, "replaced", now(), follower.await("leading").At, 3*brisk.Lease)
+	w.awaitTakeover(follower)
 	w.checkTerms()
 }
 
@@ -120,7 +120,8 @@ func TestOrLeaseRemovesItsMarkWhenRedisIsFull(t *testing.T) {
 	w.awaitBothStores(leader.pod)
 	checkRefused(t, w.redis[0].Client().ConfigSet(t.Context(), "maxmemory", "1").Err(), "")
 	wait.For(t, "the mark is removed", func() bool { return w.statedDuration() == brisk.Lease })
-	checkWithin(t, "replaced", leader.crash(), follower.await("leading").At, 3*brisk.Lease)
+	leader.crash()
+	w.awaitTakeover(follower)
 	if !hasLine(leader.Log(), "Lost one store", "OOM") {
 		t.Error("the log does not say that Redis is full")
 	}
@@ -135,7 +136,7 @@ func TestOrLeaseRestoresAnEvictedCounterForTheNextProof(t *testing.T) {
 	wait.For(t, "the counter is back", func() bool { return w.redis[0].Client().Exists(t.Context(), counter).Val() == 1 })
 	leader.crash()
 	next := w.startLinked(volatile)
-	w.checkReplaced(next, next.await("warm").At, 3*brisk.Lease)
+	w.checkReplaced(next)
 }
 
 func TestOrLeaseForgetsACounterThatIsTooHigh(t *testing.T) {
@@ -146,7 +147,8 @@ func TestOrLeaseForgetsACounterThatIsTooHigh(t *testing.T) {
 	w.awaitMissing(leader.pod, "redis", 1)
 	time.Sleep(2 * brisk.Retry)
 	w.redis[0].RestartEmpty()
-	w.checkReplaced(follower, leader.terminate(), wait.Timeout)
+	leader.terminate()
+	w.checkReplaced(follower)
 	if follower.epoch() != leader.epoch()+1 {
 		t.Errorf("epoch %d follows %d", follower.epoch(), leader.epoch())
 	}

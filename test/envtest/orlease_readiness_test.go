@@ -54,12 +54,12 @@ func TestOrLeaseIsReadyAndLeadsWithoutRedis(t *testing.T) {
 	t.Parallel()
 	fullRedis := redistest.Start(t, redistest.WithArgs("--maxmemory", "1"))
 	for _, addr := range []string{reservePort(t), fullRedis.Addr()} {
-		w := newWorld(t, 1, brisk)
+		w := newWorld(t, 1, endless)
 		leader := w.startPod(byEither, onRedis(addr)).awaitReady()
-		checkWithin(t, "leads", leader.await("warm").At, leader.await("leading").At, brisk.Lease/2)
+		leader.await("leading")
 		w.checkLeaseShows(leader)
 		w.awaitMissing(leader, "redis", 1)
-		if stated := w.statedDuration(); stated != brisk.Lease {
+		if stated := w.statedDuration(); stated != endless.Lease {
 			t.Errorf("the Lease states %v", stated)
 		}
 	}

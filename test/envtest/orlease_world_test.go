@@ -68,12 +68,10 @@ func releasing(p *plan) { p.Operator.ReleaseOnCancel = true }
 
 func volatile(p *plan) { p.Operator.Volatile = true }
 
-// crash kills p, notes that its work has ended, and returns when.
-func (p pod) crash() (at int64) {
-	at = now()
+// crash kills p, and records that its work has ended.
+func (p pod) crash() {
 	p.Kill()
 	p.log.add(entry{event{What: "killed", At: now()}, p.process})
-	return at
 }
 
 // lease returns the Kubernetes Lease of the election, which is empty if there is none.
@@ -122,10 +120,16 @@ func (w *world) checkSameTerm(leader, follower linkedPod) {
 	}
 }
 
-// checkReplaced checks that next begins within limit after at, with both stores, and as the second leader.
-func (w *world) checkReplaced(next linkedPod, at int64, limit time.Duration) {
+// awaitTakeover waits until next leads. That must not have needed the expiry of a marked Lease, which takes eight LeaseDurations.
+func (w *world) awaitTakeover(next linkedPod) {
 	w.t.Helper()
-	checkWithin(w.t, "replaced", at, next.await("leading").At, limit)
+	wait.Within(w.t, 6*w.durations.Lease, next.id+" leads", func() bool { return next.has("leading") })
+}
+
+// checkReplaced checks that next begins with both stores, and as the second leader.
+func (w *world) checkReplaced(next linkedPod) {
+	w.t.Helper()
+	w.awaitTakeover(next)
 	w.awaitBothStores(next.pod)
 	if n := w.checkTerms(); n != 2 || next.has("returned") {
 		w.t.Errorf("there were %d terms, or the next leader has exited", n)

@@ -1,0 +1,56 @@
+package redlockctrl
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sigs.k8s.io/controller-runtime/pkg/manager"
+
+	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
+)
+
+// These tests assert the durations of faults whose outcome test/envtest checks on real servers.
+
+func (p *jobPod) leads() bool { return p.Lock.Epoch() != 0 }
+
+func TestLeaderOnRedisThatAloneLosesTheAPIServerIsReplacedInTwentySeconds(t *testing.T) {
+	for _, fault := range []apiFault{apiRefuses, apiHangs} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newJobWorld(t, time.Hour)
+			leader, follower := w.start(Config{Durable: true}), w.start(Config{Durable: true})
+			receive(t, leader.Elected())
+			leader.fault.Store(fault)
+			wait.Within(t, 20*time.Second, "the follower leads", follower.leads)
+		})
+	}
+}
+
+func TestFirstReplicaOnRedisLeadsWithoutTheAPIServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newJobWorld(t, time.Hour).start(Config{Durable: true}, func(p *jobPod) { p.fault.Store(apiRefuses) })
+		wait.Within(t, 5*time.Second, "it leads", p.leads)
+	})
+}
+
+func TestStartReturnsAQuarterSecondAfterALossWhileWorkRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newJobWorld(t, time.Hour)
+		p := w.start(Config{Durable: true})
+		must.Succeed(t, p.Add(manager.RunnableFunc(func(context.Context) error {
+			<-t.Context().Done()
+			return nil
+		})))
+		w.redis.Del("{ns/id}:lease")
+		wait.Within(t, 2*time.Second, "the next renewal finds the loss", func() bool { return !p.leads() })
+		lost := time.Now()
+		p.running.Wait()
+		if took := time.Since(lost); took > time.Second/4 || !errors.Is(p.result, election.ErrLost) {
+			t.Errorf("Start returns %v after %v", p.result, took)
+		}
+	})
+}

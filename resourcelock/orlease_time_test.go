@@ -1,0 +1,104 @@
+package resourcelock_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
+)
+
+// These tests assert the durations of faults whose outcome test/envtest checks on real servers.
+
+// asWithALease is how long client-go may need to replace the dead holder of a Lease. It reads every 2.2 RetryPeriods at worst, once to
+// see the last renewal and once to see the expiry.
+const asWithALease = leaseDuration + retryPeriod*44/10
+
+func (c cluster) startTwo() (leader, follower *pod) {
+	leader, follower = c.start("leader"), c.start("follower")
+	time.Sleep(leaseDuration)
+	return leader, follower
+}
+
+func (p *pod) isolate() {
+	p.setFate(refuseAll)
+	p.toRedis.silence()
+}
+
+func TestOrLeaseReplacesAnIsolatedLeaderAsFastAsALease(t *testing.T) {
+	inCluster(t, func(t *testing.T, c cluster) {
+		leader, follower := c.startTwo()
+		leader.isolate()
+		if time.Sleep(leaseDuration); leader.work.Err() == nil {
+			t.Error("the work goes on after the lease")
+		}
+		wait.Within(t, asWithALease-leaseDuration, "the follower leads", follower.leads)
+	})
+}
+
+func TestOrLeaseReplacesALeaderThatVanishedInAnOutageSoonAfterItsEnd(t *testing.T) {
+	for store, lose := range map[string]func(*pod){
+		"Redis":      func(p *pod) { p.toRedis.silence() },
+		"API server": func(p *pod) { p.setFate(refuseAll) },
+	} {
+		t.Run(store, func(t *testing.T) {
+			inCluster(t, func(t *testing.T, c cluster) {
+				leader, follower := c.startTwo()
+				leader.isolate()
+				lose(follower)
+				time.Sleep(2 * leaseDuration)
+				follower.setFate(nil)
+				follower.toRedis.mend()
+				wait.Within(t, asWithALease, "the follower leads", follower.leads)
+			})
+		})
+	}
+}
+
+func TestOrLeaseHandsOverAtOnceAfterRedisHasRestartedEmpty(t *testing.T) {
+	inCluster(t, func(t *testing.T, c cluster) {
+		leader, follower := c.startTwo()
+		for _, server := range c.redis.withID("e2") {
+			server.FlushAll()
+		}
+		time.Sleep(3 * retryPeriod)
+		leader.stop()
+		wait.Within(t, time.Second/2, "the follower leads", follower.leads)
+	})
+}
+
+func TestOrLeaseHandsOverToAFollowerOnAnotherRedisAtItsNextPoll(t *testing.T) {
+	inCluster(t, func(t *testing.T, c cluster) {
+		leader := c.start("leader")
+		c.redis = newServers(t, 1).withID("e2")
+		follower := c.start("follower")
+		time.Sleep(leaseDuration)
+		leader.stop()
+		wait.Within(t, retryPeriod, "the follower leads", follower.leads)
+	})
+}
+
+func TestOrLeaseRenewsOneStoreOnTimeWhileTheOtherHangs(t *testing.T) {
+	const limit = retryPeriod + time.Second/10
+	inCluster(t, func(t *testing.T, c cluster) {
+		leader := c.start("leader")
+		leader.toRedis.silence()
+		for range 5 {
+			last := c.lease().ResourceVersion
+			wait.Within(t, limit, "the Lease is renewed", func() bool { return c.lease().ResourceVersion != last })
+		}
+		leader.toRedis.mend()
+		time.Sleep(leaseDuration)
+
+		leader.setFate(func(leaseserver.Request) leaseserver.Fate { return leaseserver.Fate{AnswerDelay: leaseDuration} })
+		reader := c.redis.manager(t)
+		for range 20 {
+			time.Sleep(time.Second)
+			if ttl, err := reader.TTL(t.Context(), "{ns/name}:lease"); err != nil || ttl < leaseDuration-limit {
+				t.Fatalf("the TTL in Redis is %v: %v", ttl, err)
+			}
+		}
+		leader.setFate(nil)
+		time.Sleep(2 * leaseDuration)
+	})
+}
