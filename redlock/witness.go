@@ -206,7 +206,7 @@ func (w *Witness) warnWithoutPersistence(node int) {
 	p.AskInfo(w.key, "persistence", func(info string) {
 		if strings.Contains(info, "aof_enabled:0") && !w.m.warnedOfPersistence.Swap(true) {
 			w.m.logAside(log, "Redis has appendonly no, so a restart can give two leaders and repeat epochs: "+
-				"set redlock.Config.Volatile, or the flag that ends in volatile", "node", node)
+				"set redlock.Config.Volatile, or the flag that ends in volatile; see docs/redis.md", "node", node)
 		}
 	})
 }

@@ -53,7 +53,7 @@ func TestTwoElectionsOfOneProcessLogTheLossOfRedis(t *testing.T) {
 	redis.Kill()
 	for name, ctx := range terms {
 		wait.For(t, "the loss is logged", func() bool {
-			return p.hasLogged(`Lost one store; the term lasts while the other holds" "lease"="ns/` + name)
+			return p.hasLogged(`Redis cannot be used; the leader stays while it has the Kubernetes Lease" "lease"="ns/` + name)
 		})
 		if _, hasEpoch := election.EpochFrom(ctx); !hasEpoch || ctx.Err() != nil {
 			t.Errorf("%s has an epoch: %t; its context has the error %v", name, hasEpoch, ctx.Err())

@@ -153,7 +153,7 @@ func TestOutageOfRedisIsLoggedOnceAMinute(t *testing.T) {
 		b.toRedis.mend()
 		time.Sleep(leaseDuration)
 		for p, want := range map[*pod][]string{
-			a: {"Acquired", "Lost one store", "Still without", "Still without", "Took a store back"},
+			a: {"Acquired", "Redis cannot be used; the leader stays", "still cannot", "still cannot", "can be used again"},
 			b: {"Redis cannot be used", "still cannot", "still cannot", "can be used again"},
 		} {
 			if got := p.linesWith(""); !slices.EqualFunc(got, want, strings.Contains) {

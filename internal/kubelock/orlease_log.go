@@ -64,23 +64,24 @@ func (t *orLeaseTerm) recordProblem(store string, err error) (hasChanged bool) {
 	news, lasted := t.status(store).record(err, time.Now())
 	t.mu.Unlock()
 
+	name, outlook := t.describeOutage(store)
 	switch epoch := t.term.Epoch; news {
 	case outage.Begins:
-		t.store.info("Lost one store; "+t.outlook(store), "store", store, "epoch", epoch, "reason", candidate.Explain(err))
+		t.store.info(name+" cannot be used; "+outlook, "store", store, "epoch", epoch, "reason", candidate.Explain(err))
 	case outage.Lasts:
-		t.store.info("Still without one store; "+t.outlook(store), "store", store, "epoch", epoch, "for", lasted, "reason", candidate.Explain(err))
+		t.store.info(name+" still cannot be used; "+outlook, "store", store, "epoch", epoch, "for", lasted, "reason", candidate.Explain(err))
 	case outage.Ends:
-		t.store.info("Took a store back", "store", store, "epoch", epoch, "after", lasted)
+		t.store.info(name+" can be used again", "store", store, "epoch", epoch, "after", lasted)
 	}
 	return news == outage.Begins || news == outage.Ends
 }
 
-// outlook says what the loss of a store means for the term.
-func (t *orLeaseTerm) outlook(store string) string {
+// describeOutage returns the name of a store for a person, and what its outage means for the leader.
+func (t *orLeaseTerm) describeOutage(store string) (name, outlook string) {
 	if store == redisName {
-		return "the term lasts while the other holds"
+		return "Redis", "the leader stays while it has the Kubernetes Lease"
 	}
-	return fmt.Sprintf("without the API server the term lasts while Redis holds, for MaxAPIOutage (%v) at most", t.maxOutage)
+	return "The Kubernetes Lease", fmt.Sprintf("the leader stays while it has Redis, for MaxAPIOutage (%v) at most", t.maxOutage)
 }
 
 // explainFailure says why no renewal counts. The caller holds t.mu.

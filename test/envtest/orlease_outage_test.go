@@ -32,7 +32,7 @@ func TestOrLeaseKeepsItsTermWhileRedisIsAwayAndRestartsEmpty(t *testing.T) {
 	if strings.Contains(leader.Log(), "go-redis") {
 		t.Error("go-redis repeats that Redis is away")
 	}
-	for _, line := range []string{`"Lost one store; the term lasts while the other holds"`, `"Took a store back"`} {
+	for _, line := range []string{`"Redis cannot be used; the leader stays while it has the Kubernetes Lease"`, `"Redis can be used again"`} {
 		if !hasLine(leader.Log(), line, `store="redis"`) {
 			t.Errorf("the log does not say %s of Redis", line)
 		}

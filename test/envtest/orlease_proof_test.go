@@ -122,7 +122,7 @@ func TestOrLeaseRemovesItsMarkWhenRedisIsFull(t *testing.T) {
 	wait.For(t, "the mark is removed", func() bool { return w.statedDuration() == brisk.Lease })
 	leader.crash()
 	w.awaitTakeover(follower)
-	if !hasLine(leader.Log(), "Lost one store", "OOM") {
+	if !hasLine(leader.Log(), "Redis cannot be used", "OOM") {
 		t.Error("the log does not say that Redis is full")
 	}
 }

@@ -66,7 +66,7 @@ func checkClaims(t *testing.T, seen map[string]sight) {
 		}
 	}
 	back := at("Stop Redis")
-	if !strings.Contains(back.output, "Lost one store") || !strings.Contains(back.output, "Took a store back") || back.epoch != withRedis.epoch {
+	if !strings.Contains(back.output, "Redis cannot be used; the leader stays") || !strings.Contains(back.output, "Redis can be used again") || back.epoch != withRedis.epoch {
 		t.Errorf("the leader has not lost Redis and taken it back with epoch %d", withRedis.epoch)
 	}
 
