@@ -8,6 +8,7 @@ import (
 
 	"k8s.io/client-go/tools/leaderelection"
 	"k8s.io/klog/v2"
+	"k8s.io/utils/ptr"
 
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/internal/kubelock"
@@ -36,8 +37,10 @@ type settings struct {
 // --leader-elect-redis-max-api-outage and --leader-elect-redis-proof-of-death. They mean the same as in package redlockctrl. A flag
 // overrides its variable, and the variables work without this call.
 func (e *Elector) BindFlags(flags *flag.FlagSet) {
-	s := defaults()
-	e.flags = &s
+	if e.flags == nil {
+		e.flags = ptr.To(defaults())
+	}
+	s := e.flags
 	s.redis.BindFlags(flags, leaderflags.Prefix)
 	leaderflags.MaxAPIOutage(&s.maxAPIOutage).Bind(flags, leaderflags.Prefix)
 	leaderflags.BindProofOfDeath(flags, leaderflags.Prefix, &s.noProofOfDeath)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
@@ -97,5 +98,16 @@ func TestAddressOfAClientsetKeepsThePathOfAProxy(t *testing.T) {
 	endpoints, isKnown := endpointsOf(v1.NewForConfigOrDie(&rest.Config{Host: address, Timeout: time.Second}))
 	if !isKnown || strings.TrimSuffix(endpoints.Server.String(), "/") != address {
 		t.Errorf("the address is %v", endpoints.Server)
+	}
+}
+
+func TestFlagsMayBeBoundToTwoSets(t *testing.T) {
+	var e Elector
+	var first, second flag.FlagSet
+	e.BindFlags(&first)
+	e.BindFlags(&second)
+	must.Succeed(t, first.Parse([]string{"--leader-elect-redis-proof-of-death=false"}))
+	if s, err := e.readSettings(); err != nil || !s.noProofOfDeath {
+		t.Errorf("the flag of the first set is ignored: %v", err)
 	}
 }

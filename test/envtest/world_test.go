@@ -23,11 +23,10 @@ import (
 // short durations make delays of seconds detectable as errors. full are controller-runtime's defaults.
 var (
 	short = durations{Lease: 4 * time.Second, Renew: 2 * time.Second, Retry: 500 * time.Millisecond}
+	full  = durations{Lease: 15 * time.Second, Renew: 10 * time.Second, Retry: 2 * time.Second}
 
 	// With endless durations, a replica that waits for a lease or a lock delay fails its test.
 	endless = durations{Lease: time.Hour, Renew: 10 * time.Second, Retry: 500 * time.Millisecond}
-
-	full = durations{Lease: 15 * time.Second, Renew: 10 * time.Second, Retry: 2 * time.Second}
 )
 
 const (
