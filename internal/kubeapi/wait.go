@@ -20,7 +20,7 @@ func (m *Monitor) awaitRecovery(ctx context.Context, kind Kind) bool {
 		switch {
 		case v.verdict != fine:
 			hasSeenOutage = true
-			m.logOutage(v.cause())
+			m.logOutage(kind, v.cause())
 		case !v.isInDoubt[Read] && !v.isInDoubt[kind]:
 			return hasSeenOutage
 		}
@@ -55,9 +55,14 @@ func (m *Monitor) addWaiter(kind Kind) (waits context.Context) {
 }
 
 // logOutage logs one line for each outage, in the place of the errors that the waiting requests would have caused.
-func (m *Monitor) logOutage(cause error) {
+// It judges again under the mutex, because the outage may have ended since the caller saw it.
+func (m *Monitor) logOutage(kind Kind, cause error) {
+	d := m.cfg.Durations()
+	news := outage.NoNews
 	m.mu.Lock()
-	news, _ := m.outage.Record(true, time.Now())
+	if now := time.Now(); judge(m.history, kind, d, now) != fine {
+		news, _ = m.outage.Record(true, now)
+	}
 	m.mu.Unlock()
 	if news == outage.Begins {
 		m.cfg.Log("Requests to the API server fail; they wait until it serves them again", "reason", cause.Error())
