@@ -83,6 +83,9 @@ for dir in . integrations/cron integrations/gocron; do
 	cat "$work/scan"
 	if grep -qE 'affected by [0-9]+ vulnerabilit(y|ies) from the Go standard library' "$work/scan"; then
 		incomplete "the binaries of a release, which need a newer Go than $("$GO" env GOVERSION)"
+		# The summary of govulncheck does not count a module that shares a vulnerability with the standard library.
+		shared=$(sed -n 's/^  Module: //p' "$work/scan" | sort -u | paste -sd ' ')
+		[ -z "$shared" ] || incomplete "whether a newer Go is enough: the report also names $shared"
 	else
 		fail "govulncheck in $dir"
 	fi
