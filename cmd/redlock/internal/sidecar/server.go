@@ -113,7 +113,7 @@ func (s *Sidecar) canWarn() bool {
 }
 
 func (s *Sidecar) serveDone(w http.ResponseWriter, r *http.Request) {
-	t := s.term.Load()
+	t := s.board.latestTerm()
 	given := r.URL.Query().Get("epoch")
 	if given != "" {
 		epoch, err := strconv.ParseUint(given, 10, 64)

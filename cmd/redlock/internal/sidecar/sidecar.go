@@ -26,7 +26,6 @@ import (
 	"fmt"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -82,15 +81,7 @@ type Sidecar struct {
 	logger  logr.Logger
 	elector *election.Elector
 	board   *board
-	label   *podlabel.Labeler    // nil without Config.Label
-	term    atomic.Pointer[term] // our latest
-}
-
-// term is one term of this candidate.
-type term struct {
-	epoch uint64
-	done  func()          // reports the end of its work; can be called again
-	ended context.Context // ends then
+	label   *podlabel.Labeler // nil without Config.Label
 }
 
 // New returns a sidecar, which does nothing before Run. An error names the field of cfg and its value.
@@ -170,14 +161,14 @@ func (s *Sidecar) observe(l election.Leader) {
 // lead is OnStartedLeading. It returns when the work in other containers has ended, or DoneTimeout after it was told to end.
 func (s *Sidecar) lead(ctx context.Context) {
 	own := candidate.From(ctx).Holder()
-	t := &term{epoch: own.Epoch}
-	t.ended, t.done = context.WithCancel(context.Background())
-	defer t.done()
-	s.board.lead(ctx, election.Leader{
+	t := s.board.lead(ctx, election.Leader{
 		Identity: own.HolderIdentity, Epoch: own.Epoch, Since: own.AcquireTime, Advertised: own.Advertised,
 		Priority: own.Priority, Pinned: own.Pinned,
 	})
-	s.term.Store(t)
+	if t == nil { // No program was told to work, so none will report an end.
+		return
+	}
+	defer t.done()
 	s.label.Set(true)
 
 	<-ctx.Done()

@@ -60,9 +60,17 @@ const (
 type board struct {
 	mu         sync.Mutex
 	status     Status
+	term       *term // It changes together with status, because a reader may report its end as soon as it learns of it.
 	readers    map[chan Status]*reader
 	attendance attendance
 	unread     chan struct{} // closed while there is no reader that may work
+}
+
+// term is one term of this candidate. Calling done reports the end of its work, and cancels ended.
+type term struct {
+	epoch uint64
+	done  context.CancelFunc
+	ended context.Context
 }
 
 type reader struct {
@@ -152,14 +160,24 @@ func (b *board) observe(l election.Leader) {
 	}
 }
 
-// lead records that this candidate leads, unless ctx, the context of the work, has ended.
-func (b *board) lead(ctx context.Context, l election.Leader) {
+// lead announces a term of this candidate. It returns nil instead if ctx, the context of the work, has ended.
+func (b *board) lead(ctx context.Context, l election.Leader) *term {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if ctx.Err() != nil { // end has been called, or will be
-		return
+		return nil
 	}
+	ended, done := context.WithCancel(context.Background())
+	b.term = &term{epoch: l.Epoch, done: done, ended: ended}
 	b.set(Leading, l)
+	return b.term
+}
+
+// latestTerm returns the term that was announced last, or nil.
+func (b *board) latestTerm() *term {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.term
 }
 
 // stop records that the term of this candidate is going to end, if it has not ended.
