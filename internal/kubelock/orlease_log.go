@@ -63,6 +63,9 @@ func (t *orLeaseTerm) recordProblem(store string, err error) (hasChanged bool) {
 	t.mu.Lock()
 	news, lasted := t.status(store).record(err, time.Now())
 	t.mu.Unlock()
+	if news == outage.NoNews {
+		return false
+	}
 
 	name, outlook := t.describeOutage(store)
 	switch epoch := t.term.Epoch; news {
