@@ -2,6 +2,7 @@ package ui
 
 import (
 	"context"
+	"os"
 	"os/exec"
 	"testing"
 	"time"
@@ -33,8 +34,10 @@ func newTab(t *testing.T) *tab {
 	for _, flag := range []string{"disable-quic", "disable-background-networking", "disable-component-update", "disable-sync"} {
 		options = append(options, chromedp.Flag(flag, true))
 	}
-	// Chromium has no sandbox for root, or on GitHub's runners. The browser opens only our own page.
-	options = append(options, chromedp.NoSandbox)
+	// Chromium has no sandbox for root, or on GitHub's runners.
+	if os.Geteuid() == 0 || os.Getenv("GITHUB_ACTIONS") == "true" {
+		options = append(options, chromedp.NoSandbox)
+	}
 	ctx, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	t.Cleanup(stop)
 	ctx, stop = chromedp.NewContext(ctx)

@@ -69,10 +69,10 @@ func TestPageShowsAJobInItsOwnSectionWithItsRuns(t *testing.T) {
 	}})
 	b := newTab(t)
 	b.do(chromedp.Navigate(w.url))
-	b.await(`/waits for its first tick\s+next in 59\smin/.test(` + row("invoices") + `)`)
+	b.await(`/waits for its first tick\s+next in 59\u00a0min/.test(` + row("invoices") + `)`)
 
 	w.request("trigger", "invoices")
-	b.await(`/running\nfor \d+\ss on web-1/.test(` + row("invoices") + `) && ` + marks + ` === "running 1"`)
+	b.await(`/running\nfor \d+\u00a0s on web-1/.test(` + row("invoices") + `) && ` + marks + ` === "running 1"`)
 	results <- nil
 	b.await(row("invoices") + `.includes("succeeded") && ` + marks + ` === "good 0.5"`)
 	if !eval[bool](b, `document.title === "Elections" && news.textContent === "" && elections.children.length === 0 && note.hidden`) {
