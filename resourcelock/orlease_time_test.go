@@ -102,3 +102,11 @@ func TestOrLeaseRenewsOneStoreOnTimeWhileTheOtherHangs(t *testing.T) {
 		time.Sleep(2 * leaseDuration)
 	})
 }
+
+func TestOrLeaseHandsOverToAHigherPriorityAfterOneLease(t *testing.T) {
+	inCluster(t, func(t *testing.T, c cluster) {
+		c.startTwo()
+		preferred := c.start("preferred", withPriority(1))
+		wait.Within(t, leaseDuration+2*retryPeriod, "the preferred replica leads", preferred.leads)
+	})
+}

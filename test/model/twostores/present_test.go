@@ -2,7 +2,10 @@
 
 package twostores
 
-import "github.com/ndyakov/go-redlock/internal/orlease"
+import (
+	"github.com/ndyakov/go-redlock/internal/orlease"
+	"github.com/ndyakov/go-redlock/internal/wire"
+)
 
 // This file has the steps of a Pod with the present rule. Package orlease makes its decisions.
 
@@ -167,7 +170,8 @@ func (t *turn) receiveAsPresent(r request) {
 func (t *turn) recordRedis(r request) {
 	p := t.me()
 	f, name := p.view.follower(), serverNames[r.server]
-	isMarked := name == f.Lease.Server || t.fault == provesOnAnyServer // The product decides this with wire.Place.Check.
+	place := wire.Place{Servers: []string{f.Lease.Server}}
+	isMarked := place.Check(wire.Report{RunID: name}) == nil || t.fault == provesOnAnyServer
 	switch {
 	case r.operation == prove || t.fault == otherTermProvesAtOnce && r.shows == orlease.HasOther:
 		if isMarked || f.Lease.NeedsRedis {
