@@ -38,7 +38,12 @@ const year2020 = 1577836800 // in seconds since 1970
 
 // Elapsed returns the time since i, by the clock that shows more. It is negative if i is in the future.
 func (i Instant) Elapsed() time.Duration {
-	return time.Since(i.mono) + i.Suspended()
+	elapsed := time.Since(i.mono)
+	if i.boot == 0 {
+		return elapsed
+	}
+	boot, _ := read(sinceBoot)
+	return max(elapsed, boot-i.boot)
 }
 
 // Suspended returns how long the machine has been suspended since i. Its error is the time between two readings of a clock.
