@@ -221,6 +221,7 @@ var errValidityOver = fmt.Errorf("%w: its validity is over", ErrLockLost)
 // lose is the one way in which a term is lost. It returns the function that releases what is left of the lease, and logs message
 // unless it is "". The caller holds Lock.mu, and must call the result when it has released it.
 func (t *term) lose(why error, message string) (then func()) {
+	timeout := t.l.timeout() // It is read first, because late answers that follow the loss raise it.
 	if !t.end(lost, why) {
 		return func() {}
 	}
@@ -228,12 +229,12 @@ func (t *term) lose(why error, message string) (then func()) {
 	m, delayed := t.l.m, t.lease.witness != nil
 	if delayed {
 		// In Redis the TTL has begun when the renewal arrived, and not when it was sent.
-		t.releaseAt = t.until.Mono().Add(quorum.Drift(t.l.opts.expiry, m.cfg.DriftFactor) + t.l.timeout())
+		t.releaseAt = t.until.Mono().Add(quorum.Drift(t.l.opts.expiry, m.cfg.DriftFactor) + timeout)
 		m.schedule.Set(&t.entry, t.releaseAt, 0)
 	}
 	return func() {
 		if !delayed {
-			m.undo(m.ctx, t.lease, t.l.timeout())
+			m.undo(m.ctx, t.lease, timeout)
 		}
 		if message != "" && !t.lease.exchange.request().IsSecondary { // the candidate logs what that means
 			m.logAside(m.cfg.Logger, message, "key", t.l.key, "reason", why.Error())
