@@ -4,7 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"net"
 	"os"
 	"sync"
 	"testing"
@@ -61,7 +60,7 @@ func (s servers) manager(t *testing.T) *redlock.Manager {
 	t.Helper()
 	var nodes []redlock.Node
 	for _, m := range s {
-		c := redis.NewClient(bubble.Options(func(context.Context) (net.Conn, error) { return m.Dial() }))
+		c := redis.NewClient(bubble.Options(bubble.NewLink(m).Dial))
 		t.Cleanup(func() { _ = c.Close() })
 		nodes = append(nodes, c)
 	}

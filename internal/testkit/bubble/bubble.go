@@ -3,8 +3,6 @@
 package bubble
 
 import (
-	"context"
-	"net"
 	"testing"
 	"time"
 
@@ -30,7 +28,8 @@ func Redis(t testing.TB) (server *miniredis.Miniredis, client func() *redis.Clie
 	}
 	t.Cleanup(server.Close)
 	return server, func() *redis.Client {
-		c := redis.NewClient(Options(func(context.Context) (net.Conn, error) { return server.Dial() }))
+		// A link has buffers, as TCP has. On a bare pipe a subscriber and the server can block each other.
+		c := redis.NewClient(Options(NewLink(server).Dial))
 		t.Cleanup(func() { _ = c.Close() })
 		return c
 	}
