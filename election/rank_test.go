@@ -195,6 +195,9 @@ func TestNamedSuccessorKeepsItsTermAgainstAnyPriority(t *testing.T) {
 }
 
 func TestFollowerOfEqualRankReadsOncePerLeaseDuration(t *testing.T) {
+	// The follower reads when the TTL that it saw would end, which is after seven renewals. Only whole periods have the same number
+	// of reads whenever the first one was.
+	const readPeriod = 14 * time.Second
 	commands := func(priority int) (n int) {
 		inContest(t, func(c contest) {
 			var never atomic.Bool
@@ -202,13 +205,13 @@ func TestFollowerOfEqualRankReadsOncePerLeaseDuration(t *testing.T) {
 			c.join("follower", priority, unless(&never))
 			time.Sleep(defaultLease)
 			before := c.server.CommandCount()
-			time.Sleep(10 * defaultLease)
+			time.Sleep(10 * readPeriod)
 			n = c.server.CommandCount() - before
 		})
 		return n
 	}
 	const perRenewal, perRead = 5, 10 // with the commands of their scripts
-	if plain, ranked := commands(0), commands(7); plain != ranked || plain > 76*perRenewal+12*perRead {
+	if plain, ranked := commands(0), commands(7); plain != ranked || plain > 70*perRenewal+10*perRead {
 		t.Errorf("Redis executes %d commands without a priority, and %d with the same one", plain, ranked)
 	}
 }

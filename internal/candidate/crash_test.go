@@ -1,6 +1,7 @@
 package candidate_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -166,10 +167,15 @@ func TestEndOfACrashedTermEndsNoLockDelay(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inBothModes(t, func(t *testing.T, c *cluster) {
 				leadDuringDelay(c, c.start(1, 1, true))
+				synctest.Wait() // A dead process sends nothing more.
 				next := c.start(1, 2, true)
 				if c.isHeldFor(next) {
 					t.Fatal("the term is not ended")
 				}
+				if _, err := next.Acquire(t.Context(), candidate.Attempt{LeaseDuration: ttl}); !errors.Is(err, redlock.ErrNotAcquired) {
+					t.Fatalf("an attempt right after the release returns %v", err)
+				}
+				synctest.Wait() // A node reports the delay only when the release has reached it.
 				if _, err := next.Acquire(t.Context(), candidate.Attempt{LeaseDuration: ttl}); redlock.DelayOf(err) < ttl-2*time.Second {
 					t.Errorf("the next attempt meets a delay of %v: %v", redlock.DelayOf(err), err)
 				}
