@@ -42,7 +42,7 @@ help: ## list the targets
 
 .PHONY: test
 test: redis-server c-compiler ## the quick tests of every product package, with the race detector and real redis-server processes
-	$(GO) test $(RACE) $(TESTFLAGS) $(addsuffix /...,./redlock ./resourcelock ./cmd ./shards ./election ./connect ./cronjob ./redlockctrl ./redlockelect ./electiontest ./fenced ./examples) \
+	$(GO) test $(RACE) $(TESTFLAGS) $(addsuffix /...,./redlock ./resourcelock ./cmd ./shards ./election ./connect ./cronjob ./redlockctrl ./redlockelect ./apiwait ./electiontest ./fenced ./examples) \
 		$$($(GO) list ./internal/... | grep -v /testkit/)
 	$(GO) test $(RACE) $(TESTFLAGS) ./test/sim/orlease -run RandomFaults
 	@set -e; for module in $(filter integrations/%,$(NESTED)); do $(GO) -C $$module test $(RACE) $(TESTFLAGS) ./...; done

@@ -16,6 +16,7 @@ forbid() {
 	status=1
 }
 forbid "./redlock ./connect ./internal/candidate ./internal/runs" 'k8s\.io|prometheus' "must not need Kubernetes or Prometheus"
+forbid ./apiwait 'redis|sigs\.k8s\.io/controller-runtime' "must not need Redis or controller-runtime"
 forbid ./cronjob 'k8s\.io' "must not need Kubernetes"
 forbid "./redlock/internal/... ./internal/wire" "^$module/redlock$" "must not know Manager or Lock"
 forbid "$(echo ./redlock/internal/{quorum,witness,history,members})" 'redis|^net$' "must do no I/O"

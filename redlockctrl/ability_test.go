@@ -9,15 +9,14 @@ import (
 	"net/http/httptest"
 	"reflect"
 	"strings"
-	"sync"
 	"testing"
+	"time"
 
 	"k8s.io/client-go/rest"
-	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/ndyakov/go-redlock/connect"
-	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/kubelock"
+	"github.com/ndyakov/go-redlock/internal/kubeapi"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -33,27 +32,12 @@ func answering(t *testing.T, status int) *rest.Config {
 func TestReplicaCanWorkIfTheAPIServerAnswersAndItsOwnCheckPasses(t *testing.T) {
 	errOwn := errors.New("no database")
 	for status, want := range map[int]bool{200: true, 403: true, 429: true, 401: false, 500: false, 503: false} {
-		mgr := new(Manager)
-		o := options()
-		if err := complete(&o); err != nil {
-			t.Fatal(err)
-		}
-		monitor, cluster, err := mgr.monitorAPIServer(Config{}, answering(t, status), o, &kubelock.Config{Config: candidate.Config{Logger: o.Logger}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if mgr.Manager, err = manager.New(cluster, o); err != nil {
-			t.Fatal(err)
-		}
-		var running sync.WaitGroup
-		running.Go(func() { _ = monitor.Run(t.Context(), func() bool { return false }) })
-		t.Cleanup(running.Wait)
-
-		if err := checkAll(monitor.CanWork, Config{}.canWork)(t.Context()); (err == nil) != want {
+		mgr := &Manager{apiServer: kubeapi.Install(answering(t, status), true, options().Logger.Info)}
+		if err := checkAll(mgr.CheckAPIServer, Config{}.canWork)(t.Context()); (err == nil) != want {
 			t.Errorf("after status %d the check returns %v", status, err)
 		}
 		unable := Config{CanWork: func(context.Context) error { return errOwn }}
-		if err := checkAll(monitor.CanWork, unable.canWork)(t.Context()); err == nil || errors.Is(err, errOwn) != want {
+		if err := checkAll(mgr.CheckAPIServer, unable.canWork)(t.Context()); err == nil || errors.Is(err, errOwn) != want {
 			t.Errorf("after status %d and a failure of the user's check it returns %v", status, err)
 		}
 	}
@@ -70,7 +54,8 @@ func TestOnlyACopyOfTheRestConfigWaitsForTheAPIServer(t *testing.T) {
 		"no address":         {Config{OrLease: true}, false},
 		"NoWaitForAPIServer": {Config{Redis: redis, OrLease: true, NoWaitForAPIServer: true}, false},
 	} {
-		cluster := answering(t, http.StatusOK)
+		server := httptest.NewServer(http.NotFoundHandler())
+		cluster := &rest.Config{Host: server.URL}
 		given := *cluster
 		mgr, err := c.config.NewManager(cluster, options())
 		if err != nil {
@@ -79,10 +64,22 @@ func TestOnlyACopyOfTheRestConfigWaitsForTheAPIServer(t *testing.T) {
 		if mgr.Redis != nil {
 			defer mgr.Redis.Close()
 		}
-		if waits := mgr.GetConfig().WrapTransport != nil; waits != c.waits || !reflect.DeepEqual(*cluster, given) {
+		if waits := watchWaits(t, mgr, server); waits != c.waits || !reflect.DeepEqual(*cluster, given) {
 			t.Errorf("%s: requests wait: %t, and the user's Config is %+v", name, waits, cluster)
 		}
 	}
+}
+
+// watchWaits stops the server, and reports whether the watch of an informer then waits until its deadline.
+func watchWaits(t *testing.T, mgr *Manager, server *httptest.Server) bool {
+	must.Succeed(t, mgr.CheckAPIServer(t.Context()))
+	server.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	watch, err := http.NewRequestWithContext(ctx, http.MethodGet, server.URL+"/pods?watch=true&allowWatchBookmarks=true", nil)
+	must.Succeed(t, err)
+	_, err = mgr.GetHTTPClient().Do(watch)
+	return err != nil && ctx.Err() != nil
 }
 
 func TestLeaseSpeaksForTheControllersOnlyOnTheirServerAndAsTheirUser(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"time"
 
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
@@ -15,31 +16,29 @@ import (
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
-// monitorAPIServer returns the Monitor of the controllers' API server, and the rest.Config for the manager. If the lock has a Lease
-// on that server, it gets the same Monitor.
-func (m *Manager) monitorAPIServer(c Config, cluster *rest.Config, o manager.Options, lock *kubelock.Config) (*kubeapi.Monitor, *rest.Config, error) {
-	server, _, err := rest.DefaultServerUrlFor(cluster)
-	if err != nil {
-		return nil, nil, err
+// CheckAPIServer returns an error while this replica cannot use the API server. It is the manager's own check, and works like that of
+// package apiwait. Give it to the field HealthCheck of shards, and to the field CanWork of a Runnable with its own election.
+//
+// It always passes without an address of Redis, because the manager is then that of ctrl.NewManager.
+func (m *Manager) CheckAPIServer(ctx context.Context) error {
+	if m.apiServer == nil {
+		return nil
 	}
-	endpoints := kubeapi.Endpoints{Server: server, Client: &http.Client{Transport: controllersTransport{m}}}
-	durations := kubeapi.Durations{LeaseDuration: *o.LeaseDuration, RetryPeriod: *o.RetryPeriod}
-	config := kubeapi.Config{
-		Durations: func() kubeapi.Durations { return durations }, Probe: endpoints.Live, IsReady: endpoints.IsReady, Log: lock.Logger.Info,
-		HasLease: lock.OrLease != nil && isSameAccess(cluster, o.LeaderElectionConfig),
+	return m.apiServer.Check(ctx)
+}
+
+// joinMonitor connects the election to the Monitor of the controllers' API server. The Lease speaks for that server only if it is there.
+func (m *Manager) joinMonitor(cluster *rest.Config, o manager.Options, lock *kubelock.Config) *kubeapi.Election {
+	config := kubeapi.ElectionConfig{
+		Monitor: m.apiServer, HasCache: m.apiServer.HasWatched, Log: lock.Logger.Info,
+		LeaseDuration: func() time.Duration { return lock.LeaseDuration },
 	}
-	if config.HasLease {
-		config.Probe = kubelease.Probe(lock.OrLease.Client, lock.Namespace, lock.OrLease.Name)
+	if lock.OrLease == nil || !isSameAccess(cluster, o.LeaderElectionConfig) {
+		return kubeapi.NewElection(config)
 	}
-	monitor := kubeapi.NewMonitor(config)
-	if config.HasLease {
-		lock.Monitor = monitor
-	}
-	if !c.NoWaitForAPIServer {
-		cluster = rest.CopyConfig(cluster)
-		cluster.Wrap(monitor.Wrap(server.Host))
-	}
-	return monitor, cluster, nil
+	config.ReadLease = kubelease.Probe(lock.OrLease.Client, lock.Namespace, lock.OrLease.Name)
+	lock.APIServer = kubeapi.NewElection(config)
+	return lock.APIServer
 }
 
 // controllersTransport sends requests over the connection of the controllers, so that the answers show whether that connection works.
@@ -64,18 +63,17 @@ func (c Config) canWork(ctx context.Context) error {
 	return nil
 }
 
-// apiMonitor is a Runnable of every replica. The manager starts those after its caches, and stops them first. So no request waits for
-// the API server during the start or the shutdown.
+// apiMonitor is a Runnable of every replica. It stops the manager if only a new process can use the API server again.
 type apiMonitor struct {
-	monitor *kubeapi.Monitor
-	lock    *resourcelock.Lock
+	election *kubeapi.Election
+	lock     *resourcelock.Lock
 }
 
 func (apiMonitor) NeedLeaderElection() bool { return false }
 
 func (a apiMonitor) Start(ctx context.Context) error {
 	hasLed := func() bool { return candidate.From(ctx).Lease != nil }
-	switch err := a.monitor.Run(ctx, hasLed); {
+	switch err := a.election.Run(ctx, hasLed); {
 	case err == nil:
 		return nil
 	case hasLed():

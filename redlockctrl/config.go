@@ -70,12 +70,7 @@ type Config struct {
 	// and the leader may see no change for a minute after the outage.
 	//
 	// By default, a request that fails in an outage waits for its end. That holds for the manager's clients, and for those made from
-	// its GetConfig.
-	//   - The lists and watches of informers wait until the server is ready again, and are then repeated.
-	//   - A request with the context of a leader's Reconcile or Runnable waits for one LeaseDuration at most. A write is repeated only
-	//     if it had found no connection, and only within its term. Any other write returns its error after the wait.
-	//   - No request waits beyond its deadline, before the caches are filled, or while the manager stops. Nor does one with the context
-	//     of an HTTP handler, such as a webhook or a probe.
+	// its GetConfig. Package apiwait says which requests wait, and for how long.
 	//
 	// With AndLease no request waits. The field has no flag.
 	NoWaitForAPIServer bool

@@ -36,6 +36,7 @@ type Manager struct {
 	// address of Redis.
 	Lock *resourcelock.Lock
 
+	apiServer    *kubeapi.Monitor
 	ready        *readiness
 	events       *events
 	label        *leaderLabel            // The label is nil without Config.Label, and outside of a Pod.
@@ -83,18 +84,20 @@ type Manager struct {
 //
 // # Outages of the API server
 //
-// The manager judges the API server by the answers to its requests for the Lease. It asks /livez every RetryPeriod instead if it has no
-// Lease, or if LeaderElectionConfig names another server or user. A slow answer counts as an answer.
+// The manager's clients have what package apiwait offers. Its probe reads the Lease. It asks /livez instead if there is no Lease, or if
+// LeaderElectionConfig names another server or user.
 //
 //   - While the server fails, the failed requests of informers and reconcilers wait for its return: see [Config.NoWaitForAPIServer].
-//   - A leader that alone has lost the server makes way for another replica.
-//   - If a connection serves no request for two thirds of the LeaseDuration, the manager closes it, and its clients connect again.
-//   - If the server refuses the leader's credentials for that long, after it has accepted them before, Start returns
-//     [election.ErrLost]. The next process reads the credentials again.
+//   - A leader that alone has lost the server makes way for another replica. [Manager.CheckAPIServer] does the same for shards and for
+//     Runnables with their own election.
+//   - If a connection serves no request for 10s, the manager closes it, and its clients connect again.
+//   - If the server refuses the leader's credentials for two thirds of the LeaseDuration, after it has accepted them before, Start
+//     returns [election.ErrLost]. So it does if the server has a new CA. The next process reads the credentials and the CA again.
 //   - If the Lease goes back to an earlier version, etcd was restored, and the caches are wrong. Start then returns an error in the
 //     leader, and in each follower that has an informer.
 //
-// The manager works with a copy of cluster, which GetConfig returns. The requests for the Lease ignore its rate limit.
+// The manager works with a copy of cluster, which GetConfig returns. Make your other clients from that copy, or call apiwait.Enable on
+// cluster first. The requests for the Lease ignore its rate limit.
 //
 // # Metrics, events and logs
 //
@@ -187,12 +190,13 @@ func (m *Manager) buildOnRedis(c Config, cluster *rest.Config, o manager.Options
 	if err != nil {
 		return err
 	}
-	var monitor *kubeapi.Monitor
-	if !c.AndLease { // With AndLease, an outage of the API server ends the process.
-		if monitor, cluster, err = m.monitorAPIServer(c, cluster, o, &lock); err != nil {
-			return err
-		}
-		lock.CanWork = checkAll(monitor.CanWork, c.canWork)
+	// With AndLease, an outage of the API server ends the leader's process.
+	cluster = rest.CopyConfig(cluster)
+	m.apiServer = kubeapi.Install(cluster, !c.NoWaitForAPIServer && !c.AndLease, logger.Info)
+	var monitor *kubeapi.Election
+	if !c.AndLease {
+		monitor = m.joinMonitor(cluster, o, &lock)
+		lock.CanWork = checkAll(m.CheckAPIServer, c.canWork)
 	}
 	core, err := kubelock.New(lock)
 	if err != nil {

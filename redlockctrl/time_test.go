@@ -30,6 +30,21 @@ func TestLeaderOnRedisThatAloneLosesTheAPIServerIsReplacedInTwentySeconds(t *tes
 	}
 }
 
+func TestFrozenAPIServerDelaysTheStopNoLongerThanWithALease(t *testing.T) {
+	for _, frozenFor := range []time.Duration{0, 3 * time.Second, 12 * time.Second, time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newJobWorld(t, time.Hour).start(Config{OrLease: true})
+			time.Sleep(time.Minute)
+			p.fault.Store(apiHangs)
+			time.Sleep(frozenFor)
+			begin := time.Now()
+			if p.stop(); time.Since(begin) > 5*time.Second+lastEventGrace || p.result != nil {
+				t.Errorf("frozen for %v: Start returns %v after %v", frozenFor, p.result, time.Since(begin))
+			}
+		})
+	}
+}
+
 func TestFirstReplicaOnRedisLeadsWithoutTheAPIServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newJobWorld(t, time.Hour).start(Config{Durable: true}, func(p *jobPod) { p.fault.Store(apiRefuses) })

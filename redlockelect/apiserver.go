@@ -2,28 +2,27 @@ package redlockelect
 
 import (
 	"net/http"
+	"net/url"
+	"time"
 
 	"github.com/go-logr/logr"
 	coordinationv1client "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/leaderelection"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
+	"k8s.io/klog/v2"
 
 	"github.com/ndyakov/go-redlock/internal/kubeapi"
 	"github.com/ndyakov/go-redlock/internal/kubelease"
 )
 
-// WrapTransport is for rest.Config.Wrap. It lets requests that fail in an outage of the API server wait for its end. Without it, the
-// informers of a leader that has lived through an outage back off, and may see no change for a minute.
-//
-// Only the requests of informers wait, and for one LeaseDuration at most those with the context of OnStartedLeading. A write that may
-// have arrived is never repeated. Requests wait only while RunOrDie runs with Redis, for a LeaseLock whose Client is the
-// CoordinationV1 of a clientset for the same server.
+// WrapTransport is for rest.Config.Wrap. It does what apiwait.Enable does, but only while RunOrDie runs with Redis. Prefer that
+// function, which also works without an address of Redis. Without either, the informers of a leader that has lived through an outage
+// back off, and may see no change for a minute.
 func (e *Elector) WrapTransport(next http.RoundTripper) http.RoundTripper {
 	return &transport{elector: e, next: next}
 }
 
-// transport looks for its Monitor at each request, because the program makes its clients before an election runs.
+// transport looks for its Monitor at each request, because WrapTransport does not learn the host.
 type transport struct {
 	elector *Elector
 	next    http.RoundTripper
@@ -33,60 +32,59 @@ type transport struct {
 func (t *transport) WrappedRoundTripper() http.RoundTripper { return t.next }
 
 func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
-	next := t.next
-	if monitor := t.elector.monitorOf(r.URL.Host); monitor != nil {
-		next = monitor.Wrap(r.URL.Host)(next)
-	}
-	return next.RoundTrip(r)
+	return t.elector.monitorOf(r.URL.Host).Transport(r.URL.Host, t.next).RoundTrip(r)
 }
 
-// monitorOf returns the Monitor of the oldest election on this host, or nil.
 func (e *Elector) monitorOf(host string) *kubeapi.Monitor {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, r := range e.running {
-		if r.lease.host == host {
-			return r.monitor
-		}
+	if e.monitors == nil {
+		e.monitors = make(map[string]*kubeapi.Monitor)
 	}
-	return nil
+	if e.monitors[host] == nil {
+		e.monitors[host] = kubeapi.NewMonitor(klog.InfoS)
+	}
+	return e.monitors[host]
 }
 
 // apiServer is the server that has the Lease.
 type apiServer struct {
-	host    string
-	leases  coordinationv1client.LeasesGetter
-	monitor *kubeapi.Monitor
+	host     string
+	leases   coordinationv1client.LeasesGetter
+	election *kubeapi.Election
 }
 
 // newAPIServer uses the connection of the program's client, but not its rate limit, which the program's work could use up.
-func newAPIServer(lease *rl.LeaseLock, config leaderelection.LeaderElectionConfig, logger logr.Logger) (apiServer, error) {
+func (e *Elector) newAPIServer(lease *rl.LeaseLock, leaseDuration time.Duration, logger logr.Logger) (apiServer, error) {
 	api := apiServer{leases: lease.Client}
-	durations := kubeapi.Durations{LeaseDuration: config.LeaseDuration, RetryPeriod: config.RetryPeriod}
-	monitor := kubeapi.Config{Durations: func() kubeapi.Durations { return durations }, HasLease: true, Log: logger.Info}
-	if endpoints, isKnown := endpointsOf(lease.Client); isKnown {
-		leases, err := coordinationv1client.NewForConfigAndClient(&rest.Config{Host: endpoints.Server.String(), QPS: -1}, endpoints.Client)
+	var monitor *kubeapi.Monitor
+	if server, next := endpointOf(lease.Client); server != nil {
+		leases, err := coordinationv1client.NewForConfigAndClient(&rest.Config{Host: server.String(), QPS: -1}, &http.Client{Transport: next})
 		if err != nil {
 			return api, err
 		}
-		api.host, api.leases, monitor.IsReady = endpoints.Server.Host, leases, endpoints.IsReady
+		api.host, api.leases = server.Host, leases
+		monitor = e.monitorOf(server.Host) // The program may give WrapTransport only to the clients of its informers.
 	}
-	monitor.Probe = kubelease.Probe(api.leases, lease.LeaseMeta.Namespace, lease.LeaseMeta.Name)
-	api.monitor = kubeapi.NewMonitor(monitor)
-	api.monitor.RecordWatch() // The program may have started its informers before this election.
+	api.election = kubeapi.NewElection(kubeapi.ElectionConfig{
+		Monitor:       monitor,
+		LeaseDuration: func() time.Duration { return leaseDuration },
+		ReadLease:     kubelease.Probe(api.leases, lease.LeaseMeta.Namespace, lease.LeaseMeta.Name),
+		HasCache:      func() bool { return true }, // The program's informers may use a client that we do not see.
+		Log:           logger.Info,
+	})
 	return api, nil
 }
 
-// endpointsOf returns the address and the connection of a clientset's client. It reports false for a fake or a wrapper.
-func endpointsOf(leases coordinationv1client.LeasesGetter) (kubeapi.Endpoints, bool) {
+// endpointOf returns the address and the transport of a clientset's client. The address is nil for a fake or a wrapper.
+func endpointOf(leases coordinationv1client.LeasesGetter) (*url.URL, http.RoundTripper) {
 	typed, ok := leases.(*coordinationv1client.CoordinationV1Client)
 	if !ok {
-		return kubeapi.Endpoints{}, false
+		return nil, nil
 	}
 	client, ok := typed.RESTClient().(*rest.RESTClient)
 	if !ok || client.Client == nil {
-		return kubeapi.Endpoints{}, false
+		return nil, nil
 	}
-	server := client.Get().AbsPath().Timeout(0).URL()
-	return kubeapi.Endpoints{Server: server, Client: &http.Client{Transport: client.Client.Transport}}, true
+	return client.Get().AbsPath().Timeout(0).URL(), client.Client.Transport
 }

@@ -3,7 +3,7 @@
 //	var leader redlockelect.Elector
 //	leader.BindFlags(flag.CommandLine) // Without this line, only the variable REDLOCK_REDIS gives the address.
 //	...
-//	cluster.Wrap(leader.WrapTransport) // cluster is the rest.Config, before any client is made from it.
+//	apiwait.Enable(cluster) // cluster is the rest.Config, before any client is made from it.
 //	...
 //	leader.RunOrDie(ctx, config) // This replaces leaderelection.RunOrDie.
 //

@@ -11,6 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/ndyakov/go-redlock/connect"
+	"github.com/ndyakov/go-redlock/internal/kubeapi"
 	"github.com/ndyakov/go-redlock/internal/kubelock"
 	"github.com/ndyakov/go-redlock/internal/leaderflags"
 	"github.com/ndyakov/go-redlock/internal/redislog"
@@ -22,7 +23,7 @@ type Elector struct {
 	flags *settings // It is nil before BindFlags.
 
 	mu        sync.Mutex
-	running   []*run
+	monitors  map[string]*kubeapi.Monitor // The key is the host.
 	lastTerms map[leaseID]kubelock.LastTerm
 }
 

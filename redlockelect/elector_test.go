@@ -95,9 +95,9 @@ func TestBadConfigurationPanicsWithItsName(t *testing.T) {
 
 func TestAddressOfAClientsetKeepsThePathOfAProxy(t *testing.T) {
 	const address = "https://proxy.example/clusters/one"
-	endpoints, isKnown := endpointsOf(v1.NewForConfigOrDie(&rest.Config{Host: address, Timeout: time.Second}))
-	if !isKnown || strings.TrimSuffix(endpoints.Server.String(), "/") != address {
-		t.Errorf("the address is %v", endpoints.Server)
+	server, _ := endpointOf(v1.NewForConfigOrDie(&rest.Config{Host: address, Timeout: time.Second}))
+	if server == nil || strings.TrimSuffix(server.String(), "/") != address {
+		t.Errorf("the address is %v", server)
 	}
 }
 

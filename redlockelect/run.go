@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -24,10 +23,10 @@ type leaseID struct{ host, name string }
 
 // run is one call of RunOrDie with Redis.
 type run struct {
-	lease   leaseID
-	lock    *kubelock.Lock
-	monitor *kubeapi.Monitor
-	logger  logr.Logger
+	lease  leaseID
+	lock   *kubelock.Lock
+	api    *kubeapi.Election
+	logger logr.Logger
 }
 
 // meanJitter is the average time between two reads of client-go's follower, in RetryPeriods.
@@ -39,11 +38,11 @@ func (e *Elector) runOn(ctx context.Context, redis *connect.Connection, s settin
 		return err
 	}
 	logger := s.redis.Manager.Logger
-	api, err := newAPIServer(lease, config, logger)
+	api, err := e.newAPIServer(lease, config.LeaseDuration, logger)
 	if err != nil {
 		return err
 	}
-	r := &run{lease: leaseID{api.host, lease.Describe()}, monitor: api.monitor, logger: logger}
+	r := &run{lease: leaseID{api.host, lease.Describe()}, api: api.election, logger: logger}
 	r.lock, err = kubelock.New(kubelock.Config{
 		Config: candidate.Config{
 			Manager: redis.Manager, Namespace: lease.LeaseMeta.Namespace, Name: lease.LeaseMeta.Name, Identity: lease.Identity(),
@@ -53,7 +52,7 @@ func (e *Elector) runOn(ctx context.Context, redis *connect.Connection, s settin
 		PollPeriod:    time.Duration(meanJitter * float64(config.RetryPeriod)),
 		MaxAPIOutage:  s.maxAPIOutage.Value,
 		OrLease:       &kubelock.Lease{Client: api.leases, Labels: lease.Labels},
-		Monitor:       api.monitor,
+		APIServer:     api.election,
 		EventRecorder: lease.LockConfig.EventRecorder,
 		LastTerm:      e.lastTerm(r.lease),
 	})
@@ -61,8 +60,7 @@ func (e *Elector) runOn(ctx context.Context, redis *connect.Connection, s settin
 		return err
 	}
 	r.lock.LogStart(redis.String(), s.redis.Manager.Volatile)
-	e.add(r)
-	defer e.remove(r)
+	defer e.keepLastTerm(r)
 	r.elect(ctx, config)
 	return nil
 }
@@ -95,7 +93,7 @@ func (r *run) elect(ctx context.Context, config leaderelection.LeaderElectionCon
 	defer cancel()
 
 	background.Go(func() {
-		if err := r.monitor.Run(ctx, func() bool { return r.lock.Epoch() != 0 }); err != nil {
+		if err := r.api.Run(ctx, func() bool { return r.lock.Epoch() != 0 }); err != nil {
 			r.logger.Error(err, "Leaving the election", "lease", r.lease.name)
 			abort(fmt.Errorf("%w: %w", candidate.ErrLost, err))
 		}
@@ -115,17 +113,9 @@ func (e *Elector) lastTerm(lease leaseID) kubelock.LastTerm {
 	return e.lastTerms[lease]
 }
 
-func (e *Elector) add(r *run) {
+func (e *Elector) keepLastTerm(r *run) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.running = append(e.running, r)
-}
-
-// remove forgets a run, except for its last term.
-func (e *Elector) remove(r *run) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.running = slices.DeleteFunc(e.running, func(other *run) bool { return other == r })
 	last := r.lock.LastTerm()
 	if last == (kubelock.LastTerm{}) {
 		delete(e.lastTerms, r.lease)

@@ -3,12 +3,16 @@ package candidate
 import (
 	"context"
 	"sync/atomic"
+
+	"github.com/ndyakov/go-redlock/internal/termkey"
 )
 
-type termKey struct{}
+var _ termkey.Term = (*Term)(nil)
 
 // With returns a context with t.
-func With(ctx context.Context, t *Term) context.Context { return context.WithValue(ctx, termKey{}, t) }
+func With(ctx context.Context, t *Term) context.Context {
+	return context.WithValue(ctx, termkey.Key{}, t)
+}
 
 // WithEpoch returns a context with a Term that has only an epoch.
 func WithEpoch(ctx context.Context, epoch uint64) context.Context {
@@ -17,7 +21,7 @@ func WithEpoch(ctx context.Context, epoch uint64) context.Context {
 
 // From returns the Term of ctx, or one without an epoch.
 func From(ctx context.Context) *Term {
-	if t, ok := ctx.Value(termKey{}).(*Term); ok {
+	if t, ok := ctx.Value(termkey.Key{}).(*Term); ok {
 		return t
 	}
 	return new(Term)
@@ -46,7 +50,7 @@ type Pending struct {
 func (p *Pending) Begin(t *Term) { p.term.CompareAndSwap(nil, t) }
 
 func (p *Pending) Value(key any) any {
-	if t := p.term.Load(); key == (termKey{}) && t != nil {
+	if t := p.term.Load(); key == (termkey.Key{}) && t != nil {
 		return t
 	}
 	return p.Context.Value(key)

@@ -34,6 +34,9 @@ func (t *Term) Cause() error {
 	return context.Cause(t.work)
 }
 
+// IsWorking reports whether the term lasts, and its work has not been told to stop. A Term with only an epoch reports false.
+func (t *Term) IsWorking() bool { return t.Lease != nil && t.Leading() && t.Cause() == nil }
+
 // MarkReturned records that the work has returned.
 func (t *Term) MarkReturned() { t.markReturned() }
 

@@ -2,112 +2,149 @@ package kubeapi
 
 import "time"
 
-// Kind says whether a request reads or writes. A full etcd or an admission webhook stops writes alone.
-type Kind uint8
-
+// These times do not depend on the durations of an election. A long lease must not slow a recovery, and a short one must not break the
+// connection to a slow server.
 const (
-	Read Kind = iota
-	Write
+	// pace is the time between two attempts while requests wait, however many those are.
+	pace = 500 * time.Millisecond
+
+	// probePeriod is the time between two probes otherwise. Probes overlap, so even a slow server answers one in each period.
+	probePeriod = 2 * time.Second
+
+	// maxSilence is how long a working server may leave all requests unanswered.
+	maxSilence = probePeriod + pace
+
+	// A connection that serves nothing is closed after firstPatience. That time doubles up to maxPatience while closing does not help,
+	// because the server may only be very slow.
+	firstPatience, maxPatience = 10 * time.Second, 40 * time.Second
+
+	// startTime is how long a server that has returned may deny requests because it has not loaded its roles and resources yet.
+	startTime = 10 * time.Second
+
+	// maxWait bounds the wait of every request but a watch, so that its worker can go on with other work.
+	maxWait = 15 * time.Second
 )
 
-// outcome is what the result of a request shows about the API server.
-type outcome uint8
+// trip is one round trip.
+type trip struct {
+	kind   Kind
+	number uint64 // Trips are numbered in the order in which they are sent.
+	sentAt time.Time
 
-const (
-	served       outcome = iota // The server has carried the request out, or has found a conflict or no object.
-	denied                      // The server works, but refuses this request, as an admission webhook may.
-	unauthorized                // The server refuses the credentials.
-	failed                      // There is no answer, or its status is 500 or more.
-)
+	// isOwn marks a probe or a request for the Lease. Only their failures count, because a request of the program may fail for one
+	// resource or one webhook.
+	isOwn bool
 
-// history sums up the recent answers to the election's own requests. A zero time means that its condition does not hold.
+	// isCached marks a read that the server can serve without etcd, such as a watch.
+	isCached bool
+}
+
+// history sums up the recent round trips. A zero time means that its condition does not hold.
 type history struct {
-	// answeredAt is when the server last served or denied a request.
+	// trips counts the requests that were sent, and results the results that count.
+	trips, results uint64
+
+	// lastServed has for each Kind the number of the latest trip which has shown that such requests work.
+	lastServed [2]uint64
+
+	// answeredAt is the time of the last answer. It came after the duration latency.
 	answeredAt time.Time
+	latency    time.Duration
 
-	// silentSince is when the first request was sent after answeredAt. hasTriedRead says that one of those
-	// requests was a read, and hasFailed that one of them has failed.
-	silentSince             time.Time
-	hasTriedRead, hasFailed bool
+	// askedAt is when the latest trip was sent that makes a probe needless: another probe, or a request that was answered.
+	askedAt time.Time
 
-	// isAway says that a read has failed since silentSince. That is an outage.
+	// silence describes our own requests since the last answer that needed etcd.
+	silence silence
+
+	// isAway says that one of our own reads has failed, and that nothing was served since. backAt is the first answer after that.
 	isAway bool
+	backAt time.Time
 
-	// backSince is the time of the first answer after an outage, until the server says that it is ready.
-	backSince time.Time
-
-	// writesFail says that the last write of the Lease was not served.
+	// writesFail says that a write of the Lease has failed, and that no write of a leader was served since.
 	writesFail bool
 
-	// Every result from firstUnauthorized to lastUnauthorized, the latest one, was a 401.
-	firstUnauthorized, lastUnauthorized time.Time
-
-	// isInDoubt says for each Kind that a request of the program has failed, and that none of our own has ended since.
-	isInDoubt [2]bool
-	doubtedAt [2]time.Time
-
-	// hasStaleCache says that etcd was restored while this process had a watch.
-	hasStaleCache bool
-
-	probedAt, reconnectedAt time.Time
+	// Every result from firstUntrusted to lastUntrusted, the latest one, had the outcome untrusted.
+	firstUntrusted, lastUntrusted time.Time
 }
 
-func (h history) hasAnswered() bool { return !h.answeredAt.IsZero() }
-
-func (h *history) recordSend(kind Kind, now time.Time) {
-	if h.silentSince.IsZero() {
-		h.silentSince = now
-	}
-	if kind == Read {
-		h.hasTriedRead = true
-	}
+type silence struct {
+	since      time.Time
+	hasRead    bool // Writes alone say nothing of the connection, because a webhook may hold them up.
+	hasFailed  bool
+	reconnects int
 }
 
-func (h *history) recordResult(kind Kind, o outcome, sent, now time.Time) {
-	h.isInDoubt[kind] = false
-	if kind == Write {
+func (h *history) recordSend(t trip, now time.Time) trip {
+	h.trips++
+	t.number, t.sentAt = h.trips, now
+	if t.isOwn {
+		h.silence.add(t.kind, now)
+	}
+	return t
+}
+
+func (s *silence) add(kind Kind, now time.Time) {
+	if s.since.IsZero() {
+		s.since = now
+	}
+	s.hasRead = s.hasRead || kind == Read
+}
+
+func (h *history) recordResult(t trip, o outcome, now time.Time) {
+	if !t.isOwn && o != served {
+		return
+	}
+	h.results++
+	if t.kind == Write {
 		h.writesFail = o != served
 	}
-	if o == failed && sent.Before(h.answeredAt) { // A later answer has overtaken this request.
-		return
-	}
-	h.recordCredentials(o, now)
-	if o == served || o == denied {
-		h.recordAnswer(now)
-		return
-	}
-	h.recordSend(kind, now) // Another request may have ended the silence meanwhile.
-	h.hasFailed = true
-	if kind == Read {
-		h.isAway, h.backSince = true, time.Time{}
-	}
-}
-
-func (h *history) recordAnswer(now time.Time) {
-	if h.isAway {
-		h.backSince = now
-	}
-	h.answeredAt, h.silentSince = now, time.Time{}
-	h.hasTriedRead, h.hasFailed, h.isAway = false, false, false
-}
-
-func (h *history) recordCredentials(o outcome, now time.Time) {
 	switch {
-	case o != unauthorized:
-		h.firstUnauthorized, h.lastUnauthorized = time.Time{}, time.Time{}
-	case h.firstUnauthorized.IsZero():
-		h.firstUnauthorized, h.lastUnauthorized = now, now
-	default:
-		h.lastUnauthorized = now
+	case o == served || o == denied:
+		h.recordAnswer(t, o, now)
+	case t.number > h.lastServed[Read]: // Otherwise a later request has overtaken this one.
+		h.recordFailure(t, o, now)
 	}
 }
 
-// recordDoubt takes the failure of a request of the program, and reports whether that is worth a check. Checks are rare, so that
-// requests which always fail are neither slowed nor doubled.
-func (h *history) recordDoubt(kind Kind, d Durations, now time.Time) bool {
-	if now.Sub(h.doubtedAt[kind]) < d.RetryPeriod {
-		return false
+func (h *history) recordAnswer(t trip, o outcome, now time.Time) {
+	h.answeredAt, h.firstUntrusted, h.lastUntrusted = now, time.Time{}, time.Time{}
+	if !t.isCached {
+		h.silence, h.latency = silence{}, now.Sub(t.sentAt)
+		h.askedAt = later(h.askedAt, t.sentAt)
 	}
-	h.isInDoubt[kind], h.doubtedAt[kind] = true, now
-	return true
+	if h.isAway && h.backAt.IsZero() {
+		h.backAt = now
+	}
+	if o == denied && h.isAway && h.isStarting(now) {
+		return
+	}
+	h.lastServed[Read] = max(h.lastServed[Read], t.number)
+	if h.isAway || t.kind == Write && o == served { // After an outage, writes are tried before the Lease has shown that they work.
+		h.lastServed[Write] = max(h.lastServed[Write], t.number)
+	}
+	h.isAway = false
+}
+
+func (h *history) recordFailure(t trip, o outcome, now time.Time) {
+	h.silence.add(t.kind, now) // Another request may have ended the silence meanwhile.
+	h.silence.hasFailed = true
+	if t.kind == Read {
+		h.isAway, h.backAt = true, time.Time{}
+	}
+	switch {
+	case o != untrusted:
+		h.firstUntrusted, h.lastUntrusted = time.Time{}, time.Time{}
+	case h.firstUntrusted.IsZero():
+		h.firstUntrusted, h.lastUntrusted = now, now
+	default:
+		h.lastUntrusted = now
+	}
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
 }

@@ -2,85 +2,38 @@ package kubeapi
 
 import "time"
 
-// Durations are those of the election.
-type Durations struct{ LeaseDuration, RetryPeriod time.Duration }
+func (h history) hasAnswered() bool { return !h.answeredAt.IsZero() }
 
-// deadline is about as long as client-go's leader goes on without an answer: 10s by default.
-func (d Durations) deadline() time.Duration { return d.LeaseDuration * 2 / 3 }
-
-// timeout bounds a request. A write has longer, because an admission webhook that hangs costs it 10s by default.
-func (d Durations) timeout(kind Kind) time.Duration {
-	if kind == Write {
-		return d.LeaseDuration
-	}
-	return d.deadline()
+// hasOutage reports whether all requests of this kind would fail now.
+func (h history) hasOutage(kind Kind, now time.Time) bool {
+	isSilent := h.silence.hasRead && now.Sub(h.silence.since) > h.allow(maxSilence)
+	return h.isAway || isSilent || kind == Write && h.writesFail
 }
 
-// shortPause is the time between two probes while requests wait.
-func (d Durations) shortPause() time.Duration { return min(d.RetryPeriod/4, 500*time.Millisecond) }
+// allow returns d, or more for a server that is known to be slow.
+func (h history) allow(d time.Duration) time.Duration { return max(d, 2*h.latency) }
 
-// verdict is what the process does. Each verdict from wait on includes the ones before it, except that endTerm closes no connection.
-type verdict uint8
+// isStarting reports whether the server has just returned, and so may not serve every resource yet.
+func (h history) isStarting(now time.Time) bool { return now.Sub(h.backAt) < startTime }
 
-const (
-	fine      verdict = iota
-	wait              // A request that has failed waits, because others would fail too.
-	makeWay           // This replica cannot work, so one that can ranks higher.
-	reconnect         // A new connection may reach another server.
-	endTerm           // Only a new process can work again.
-)
-
-// judge returns the verdict for requests of this kind.
-func judge(h history, kind Kind, d Durations, now time.Time) verdict {
-	var silence time.Duration
-	if h.hasTriedRead { // Writes alone say nothing of the connection.
-		silence = now.Sub(h.silentSince)
+// untrustedFor returns for how long credentials that have worked before have been useless.
+func (h history) untrustedFor() time.Duration {
+	if !h.hasAnswered() {
+		return 0
 	}
-	switch {
-	case h.hasStaleCache:
-		return endTerm
-	case h.hasAnswered() && h.lastUnauthorized.Sub(h.firstUnauthorized) >= d.deadline():
-		return endTerm
-	case min(silence, now.Sub(h.reconnectedAt)) >= d.deadline():
-		return reconnect
-	case h.isAway || silence > d.RetryPeriod*5/4: // Probes overlap, so even a slow server answers once per RetryPeriod.
-		return makeWay
-	case h.isStarting(d, now) || kind == Write && h.writesFail:
-		return wait
-	default:
-		return fine
-	}
+	return h.lastUntrusted.Sub(h.firstUntrusted)
 }
 
-// isStarting reports whether the server answers again, but may not serve every resource yet. That ends after a while, because /readyz
-// can fail for reasons that do not concern this process.
-func (h history) isStarting(d Durations, now time.Time) bool {
-	return now.Sub(h.backSince) < d.deadline()
+// patience returns after how long a connection that serves nothing is closed. It returns false if a new one would not help.
+func (h history) patience() (time.Duration, bool) {
+	return h.allow(firstPatience << min(h.silence.reconnects, 2)), h.silence.hasRead && h.untrustedFor() == 0
 }
 
-// demand says what depends on probes at present.
-type demand struct {
-	hasLease bool // The requests for the Lease take the place of regular probes.
-	waiters  int
-	probes   int // This many probes have no result yet.
-}
-
-// nextProbe returns when the next probe is due, and false if none is needed.
-func nextProbe(h history, need demand, d Durations, now time.Time) (time.Time, bool) {
-	regular := h.probedAt.Add(d.RetryPeriod)
-	isUrgent := need.waiters > 0 && (h.isAway || h.isStarting(d, now))
-	switch {
-	case isUrgent && need.probes == 0:
-		return h.probedAt.Add(d.shortPause()), true
-	case h.isInDoubt[Read] && need.probes == 0:
-		return now, true
-	case isUrgent || h.hasFailed || !need.hasLease:
-		return regular, true
-	case h.silentSince.IsZero():
-		return time.Time{}, false
-	case h.silentSince.After(h.probedAt):
-		return h.silentSince.Add(d.RetryPeriod), true
-	default:
-		return regular, true
+// nextProbe returns when the next probe is due if no request waits, and false if none is needed. With a Lease, its requests take the
+// place of probes for as long as they are answered.
+func (h history) nextProbe(hasLease bool) (time.Time, bool) {
+	if hasLease && !h.silence.hasFailed && !h.isAway {
+		return later(h.askedAt, h.silence.since).Add(probePeriod), !h.silence.since.IsZero()
 	}
+	return h.askedAt.Add(probePeriod), true
 }

@@ -9,59 +9,88 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-var defaults = Durations{LeaseDuration: 15 * time.Second, RetryPeriod: 2 * time.Second}
-
 func second(n float64) time.Time {
 	return time.Unix(1000, 0).Add(time.Duration(n * float64(time.Second)))
 }
 
 type event func(*history)
 
-func sends(kind Kind, at float64) event { return func(h *history) { h.recordSend(kind, second(at)) } }
+func sends(kind Kind, at float64) event {
+	return func(h *history) { h.recordSend(trip{kind: kind, isOwn: true}, second(at)) }
+}
+
+func takes(t trip, o outcome, from, to float64) event {
+	return func(h *history) { h.recordResult(h.recordSend(t, second(from)), o, second(to)) }
+}
 
 func gets(kind Kind, o outcome, at float64) event {
-	return func(h *history) {
-		h.recordSend(kind, second(at))
-		h.recordResult(kind, o, second(at), second(at))
+	return takes(trip{kind: kind, isOwn: true}, o, at, at)
+}
+
+func historyOf(events ...event) (h history) {
+	gets(Write, served, 0)(&h)
+	for _, happen := range events {
+		happen(&h)
+	}
+	return h
+}
+
+func TestOutageFollowsFromTheRecentAnswers(t *testing.T) {
+	failsLate := func(h *history) { h.recordResult(trip{number: 2, isOwn: true}, failed, second(11)) }
+	watches := takes(trip{isCached: true}, served, 3, 3)
+	for name, c := range map[string]struct {
+		history       history
+		at            float64
+		reads, writes bool
+	}{
+		"nobody asks":                  {historyOf(), 100, false, false},
+		"a read takes 2.2s":            {historyOf(sends(Read, 1)), 3.2, false, false},
+		"reads are known to take 6s":   {historyOf(takes(trip{}, served, 1, 7), sends(Read, 8)), 14, false, false},
+		"a write hangs":                {historyOf(sends(Write, 1)), 12, false, false},
+		"only a write hangs":           {historyOf(sends(Write, 1), gets(Read, served, 3)), 12, false, false},
+		"all requests hang":            {historyOf(sends(Write, 1), sends(Read, 3)), 4, true, true},
+		"only watches are served":      {historyOf(sends(Read, 1), watches), 4, true, true},
+		"one read was lost":            {historyOf(sends(Read, 1), gets(Read, served, 3), failsLate), 11, false, false},
+		"reads fail":                   {historyOf(gets(Read, failed, 1)), 1, true, true},
+		"a read of the program fails":  {historyOf(takes(trip{}, failed, 1, 1)), 9, false, false},
+		"a read of the program works":  {historyOf(gets(Read, failed, 1), takes(trip{}, served, 2, 2)), 9, false, false},
+		"etcd is full":                 {historyOf(gets(Write, failed, 1), gets(Read, served, 1)), 20, false, true},
+		"a webhook refuses writes":     {historyOf(gets(Write, denied, 1)), 20, false, true},
+		"it refuses only the Lease":    {historyOf(gets(Write, denied, 1), takes(trip{kind: Write}, served, 2, 2)), 2, false, false},
+		"the server starts":            {historyOf(gets(Read, failed, 1), gets(Read, denied, 5)), 6, true, true},
+		"it denies the probe for good": {historyOf(gets(Read, failed, 1), gets(Read, denied, 5), gets(Read, denied, 15)), 15, false, false},
+		"it refuses the credentials":   {historyOf(gets(Read, untrusted, 1)), 1, true, true},
+	} {
+		reads, writes := c.history.hasOutage(Read, second(c.at)), c.history.hasOutage(Write, second(c.at))
+		if reads != c.reads || writes != c.writes {
+			t.Errorf("%s: the outages are %t and %t, want %t and %t", name, reads, writes, c.reads, c.writes)
+		}
 	}
 }
 
-func TestJudgeSeesTheRecentAnswers(t *testing.T) {
-	timesOut := func(h *history) { h.recordResult(Read, failed, second(1), second(11)) }
-	reconnects := func(h *history) { h.reconnectedAt = second(11) }
-	forgets := func(h *history) { *h = history{} }
-	for name, c := range map[string]struct {
-		events        []event // They follow a write that was served at second 0.
-		at            float64
-		reads, writes verdict
-	}{
-		"nobody asks":              {nil, 100, fine, fine},
-		"a read takes 2.2s":        {[]event{sends(Read, 1)}, 3.2, fine, fine},
-		"a write hangs":            {[]event{sends(Write, 1)}, 12, fine, fine},
-		"only a write hangs":       {[]event{sends(Write, 1), gets(Read, served, 3)}, 12, fine, fine},
-		"all requests hang":        {[]event{sends(Write, 1), sends(Read, 3)}, 4, makeWay, makeWay},
-		"they hang for 10s":        {[]event{sends(Write, 1), sends(Read, 3)}, 11, reconnect, reconnect},
-		"one read was lost":        {[]event{sends(Read, 1), gets(Read, served, 3), timesOut}, 11, fine, fine},
-		"reads fail":               {[]event{gets(Read, failed, 1)}, 1, makeWay, makeWay},
-		"reads fail for 10s":       {[]event{gets(Read, failed, 1), gets(Read, failed, 11)}, 11, reconnect, reconnect},
-		"the connection is new":    {[]event{gets(Read, failed, 1), reconnects}, 20, makeWay, makeWay},
-		"etcd is full":             {[]event{gets(Write, failed, 1), gets(Read, served, 1)}, 20, fine, wait},
-		"a webhook refuses writes": {[]event{gets(Write, denied, 1)}, 20, fine, wait},
-		"the server starts":        {[]event{gets(Read, failed, 1), gets(Read, denied, 5)}, 6, wait, wait},
-		"it never gets ready":      {[]event{gets(Read, failed, 1), gets(Read, served, 5)}, 15, fine, fine},
-		"401 for 9s":               {[]event{gets(Read, unauthorized, 1), gets(Read, unauthorized, 10)}, 10, makeWay, makeWay},
-		"401 for 10s":              {[]event{gets(Read, unauthorized, 1), gets(Read, unauthorized, 11)}, 11, endTerm, endTerm},
-		"401 around an outage":     {[]event{gets(Read, unauthorized, 1), gets(Read, failed, 3), gets(Read, unauthorized, 11)}, 11, reconnect, reconnect},
-		"401 from the start":       {[]event{forgets, gets(Read, unauthorized, 1), gets(Read, unauthorized, 11)}, 11, reconnect, reconnect},
+func TestCredentialsAreUselessOnlyIfTheyHaveWorkedAndNowAlwaysFail(t *testing.T) {
+	first, last, forgets := gets(Read, untrusted, 1), gets(Read, untrusted, 11), func(h *history) { *h = history{} }
+	for h, want := range map[history]time.Duration{
+		historyOf(first, last):                        10 * time.Second,
+		historyOf(first, gets(Read, failed, 3), last): 0,
+		historyOf(forgets, first, last):               0,
 	} {
-		var h history
-		gets(Write, served, 0)(&h)
-		for _, happen := range c.events {
-			happen(&h)
+		if got := h.untrustedFor(); got != want {
+			t.Errorf("%+v: got %v, want %v", h, got, want)
 		}
-		reads, writes := judge(h, Read, defaults, second(c.at)), judge(h, Write, defaults, second(c.at))
-		if reads != c.reads || writes != c.writes {
-			t.Errorf("%s: the verdicts are %d and %d, want %d and %d", name, reads, writes, c.reads, c.writes)
+	}
+}
+
+func TestPatienceGrowsWhileReconnectingDoesNotHelp(t *testing.T) {
+	h := historyOf(sends(Write, 1))
+	if _, mayHelp := h.patience(); mayHelp {
+		t.Error("a slow write closes the connection")
+	}
+	sends(Read, 3)(&h)
+	for _, want := range []time.Duration{10, 20, 40, 40} {
+		if got, mayHelp := h.patience(); !mayHelp || got != want*time.Second {
+			t.Errorf("after %d reconnects: %v, %t", h.silence.reconnects, got, mayHelp)
 		}
+		h.silence.reconnects++
 	}
 }

@@ -3,46 +3,73 @@ package kubeapi
 import (
 	"context"
 	"net/http"
-	"net/http/httptest"
-	"net/url"
-	"sync"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/go-logr/logr"
-
-	testwait "github.com/ndyakov/go-redlock/internal/testkit/wait"
+	"k8s.io/client-go/rest"
 )
 
-func TestConnectionThatServesNothingIsReplaced(t *testing.T) {
-	for name, fail := range map[string]http.HandlerFunc{
-		"it hangs":       func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
-		"it answers 500": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			var first string
-			var once sync.Once
-			server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if once.Do(func() { first = r.RemoteAddr }); r.RemoteAddr == first && r.URL.Path == "/livez" {
-					fail(w, r)
-				}
-			}))
-			server.EnableHTTP2 = true
-			server.StartTLS()
-			defer server.Close()
-			endpoints := Endpoints{Server: &url.URL{Scheme: "https", Host: server.Listener.Addr().String()}, Client: server.Client()}
-			if !endpoints.IsReady(t.Context()) {
-				t.Fatal("there is no first connection")
-			}
+// checks calls Check as an election does, ten times. It returns a dot for each pass, and an x for each failure.
+func (p *process) checks() (results string) {
+	for range 10 {
+		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+		if p.Check(ctx) == nil {
+			results += "."
+		} else {
+			results += "x"
+		}
+		<-ctx.Done()
+		cancel()
+	}
+	return results
+}
 
-			short := Durations{LeaseDuration: time.Second, RetryPeriod: 100 * time.Millisecond}
-			m := NewMonitor(Config{Durations: func() Durations { return short }, Probe: endpoints.Live, Log: logr.Discard().Info})
-			ctx, cancel := context.WithCancel(t.Context())
-			var running sync.WaitGroup
-			defer running.Wait()
-			defer cancel()
-			running.Go(func() { _ = m.Run(ctx, func() bool { return true }) })
-			testwait.For(t, "a new connection is served", func() bool { return m.CanWork(ctx) == nil })
+func TestCheckFailsOnlyWhileRequestsWould(t *testing.T) {
+	isLivez := func(r *http.Request) bool { return r.URL.Path == "/livez" }
+	for name, c := range map[string]struct {
+		fault                   fault
+		withWatch, withoutWatch string
+	}{
+		"the server refuses":  {always(refused), ".xxxxx....", ".xxxxx...."},
+		"the server hangs":    {always(hangs), "...xxx....", ".xxxxx...."},
+		"the server has 429s": {always(429), "..........", ".........."},
+		"only /livez fails":   {only(500, isLivez), "..........", ".xxxxx...."},
+	} {
+		for hasWatch, want := range map[bool]string{true: c.withWatch, false: c.withoutWatch} {
+			inProcess(t, noElection, func(t *testing.T, p *process) {
+				if hasWatch {
+					p.openWatch(t)
+				}
+				p.suffer(c.fault, 11*time.Second)
+				if got := p.checks(); got != want {
+					t.Errorf("%s, with a watch %t: got %s, want %s", name, hasWatch, got, want)
+				}
+				time.Sleep(maxPatience)
+			})
+		}
+	}
+}
+
+func TestSlowServerPassesTheCheck(t *testing.T) {
+	for _, hasWatch := range []bool{true, false} {
+		inAllSetups(t, func(t *testing.T, p *process) {
+			if hasWatch {
+				p.openWatch(t)
+			}
+			p.locked(func() { p.latency = 5 * time.Second })
+			if got := p.checks() + p.checks() + p.checks(); strings.Count(got, "x") > 2 {
+				t.Errorf("with a watch %t: got %s", hasWatch, got)
+			}
+			time.Sleep(maxPatience)
 		})
+	}
+}
+
+func TestCheckNamesAnInvalidAddress(t *testing.T) {
+	err := Install(&rest.Config{Host: "no host"}, true, logr.Discard().Info).Check(t.Context())
+	if err == nil || !strings.Contains(err.Error(), "no host") {
+		t.Errorf("Check returns %v", err)
 	}
 }

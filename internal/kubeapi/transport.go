@@ -7,21 +7,22 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"time"
 
-	"github.com/ndyakov/go-redlock/internal/candidate"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 )
 
-// Wrap returns a function for rest.Config.Wrap. While Run runs, its transport makes an outage of this host look like a slow answer, so
-// that the back-offs of informers and work queues stay short.
-//
-// The transport sends every request at once. Only one that has failed waits, so a wrong verdict delays nothing that would succeed.
-func (m *Monitor) Wrap(host string) func(http.RoundTripper) http.RoundTripper {
-	return func(next http.RoundTripper) http.RoundTripper { return &transport{monitor: m, host: host, next: next} }
+// Transport returns a transport whose requests to this host report to m, and wait if they fail.
+func (m *Monitor) Transport(host string, next http.RoundTripper) http.RoundTripper {
+	return &transport{monitor: m, host: host, waits: true, next: next}
 }
 
+// transport makes an outage look like a slow answer, so that the back-offs of informers and work queues stay short. It sends every
+// request at once. Only one that has failed waits, so a wrong verdict delays nothing that would succeed.
 type transport struct {
 	monitor *Monitor
 	host    string
+	waits   bool
 	next    http.RoundTripper
 }
 
@@ -29,89 +30,97 @@ type transport struct {
 func (t *transport) WrappedRoundTripper() http.RoundTripper { return t.next }
 
 func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.URL.Host != t.host {
+	if r.URL.Host != t.host || isStream(r) {
 		return t.next.RoundTrip(r)
 	}
-	switch senderOf(r) {
-	case informer:
-		t.monitor.RecordWatch()
-		return t.send(r.Context(), r, func() bool { return true })
-	case leader:
-		waiting, cancel := context.WithTimeout(r.Context(), t.monitor.cfg.Durations().LeaseDuration)
+	if r.Context().Value(monitoredKey{}) != nil {
+		return t.send(r, other)
+	}
+	r = r.WithContext(markMonitored(r.Context()))
+	if c, ok := r.Context().Value(leaseCallKey{}).(*leaseCall); ok {
+		return c.roundTrip(t, r)
+	}
+	s := senderOf(r)
+	answer, err := t.send(r, s)
+	if !t.waits || s == other || !t.mayBeOutage(r, s, answer, err) {
+		return answer, err
+	}
+	return t.hold(r, s, answer, err)
+}
+
+// send makes one round trip, and records it.
+func (t *transport) send(r *http.Request, s sender) (answer *http.Response, err error) {
+	trip := t.monitor.recordSend(tripOf(r, s))
+	if s == watcher {
+		answer, err = t.monitor.sendWatch(t.next, r)
+	} else {
+		answer, err = t.next.RoundTrip(r)
+	}
+	t.monitor.recordResult(trip, errorOf(r, answer, err))
+	return answer, err
+}
+
+// hold takes a failure, and returns the result of the last attempt. A write that may have arrived is not repeated, but its error still
+// waits for the end of the outage: the caller's next attempt then succeeds.
+func (t *transport) hold(r *http.Request, s sender, answer *http.Response, err error) (*http.Response, error) {
+	defer t.monitor.supervise()()
+	waiting := r.Context()
+	if s != watcher {
+		var cancel context.CancelFunc
+		waiting, cancel = context.WithTimeout(waiting, maxWait)
 		defer cancel()
-		return t.send(waiting, r, candidate.From(r.Context()).Leading)
-	default:
-		return t.next.RoundTrip(r)
 	}
-}
-
-// sender says for how long a failed request may wait.
-type sender uint8
-
-const (
-	other    sender = iota // The request does not wait.
-	leader                 // The request waits for a LeaseDuration at most, so that its worker can go on with other work.
-	informer               // The request waits until the outage is over.
-)
-
-// informerPageSize is the limit of an informer's list that names no resource version.
-const informerPageSize = "500"
-
-func senderOf(r *http.Request) sender {
-	ctx, query := r.Context(), r.URL.Query()
-	isOfHandler := ctx.Value(http.ServerContextKey) != nil // The caller of a webhook or a probe needs an answer now.
-	switch {
-	case isOfHandler || ctx.Value(ownRequest{}) != nil || r.Header.Get("Upgrade") != "":
-		return other
-	case query.Get("watch") == "true" && query.Has("allowWatchBookmarks"):
-		return informer
-	case candidate.From(ctx).Lease != nil:
-		return leader
-	case kindOf(r) == Read && (query.Has("resourceVersion") || query.Get("limit") == informerPageSize):
-		return informer
-	default:
-		return other
-	}
-}
-
-func kindOf(r *http.Request) Kind {
-	if r.Method == http.MethodGet {
-		return Read
-	}
-	return Write
-}
-
-// send returns the result of the last attempt. A write that may have arrived is not repeated, but its error still waits for the end of
-// the outage: the caller's next attempt then succeeds.
-func (t *transport) send(waiting context.Context, r *http.Request, mayRepeat func() bool) (*http.Response, error) {
-	kind := kindOf(r)
-	for {
-		answer, err := t.next.RoundTrip(r)
-		if waiting.Err() != nil || err == nil && !mayBeOutage(kind, answer.StatusCode) {
-			return answer, err
-		}
+	for t.mayBeOutage(r, s, answer, err) {
+		w := &waiter{sender: s, isRead: r.Method == http.MethodGet}
 		if err == nil {
 			buffer(answer)
+			w.needs = tripOf(r, s).kind
 		}
-		if !t.monitor.awaitRecovery(waiting, kind) || kind == Write && !isUnsent(err) {
-			return answer, err
+		mayRepeat := t.monitor.await(waiting, w)
+		if !s.isWorking(waiting) {
+			return final(answer, err)
+		}
+		if !mayRepeat || !w.isRead && !isUnsent(err) {
+			break
 		}
 		again, ok := rewind(r)
-		if !ok || !mayRepeat() {
-			return answer, err
+		if !ok {
+			break
 		}
 		if err == nil {
 			_ = answer.Body.Close()
 		}
-		r = again
+		answer, err = t.send(again, s)
 	}
+	return answer, err
 }
 
-// mayBeOutage reports whether other requests may get this status too. A 401 and a 429 must reach client-go, which then reads new
+// mayBeOutage reports whether other requests may get this result too. A 401 and a 429 must reach client-go, which then reads new
 // credentials or slows down.
-func mayBeOutage(kind Kind, status int) bool {
-	o := outcomeOfStatus(status)
-	return o == failed || kind == Write && o == denied && status != http.StatusTooManyRequests
+func (t *transport) mayBeOutage(r *http.Request, s sender, answer *http.Response, err error) bool {
+	if err != nil {
+		return r.Context().Err() == nil
+	}
+	if o := outcomeOfStatus(answer.StatusCode); o != denied {
+		return o == failed
+	}
+	v := t.monitor.view()
+	mayLackRoles := v.isAway || s != leader && v.isStarting(time.Now())
+	return r.Method != http.MethodGet || answer.StatusCode == http.StatusForbidden && mayLackRoles
+}
+
+// errBroken replaces the error of a broken connection. It cannot quote that error, because client-go looks at the text.
+var errBroken = errors.New("the API server, or a proxy before it, breaks the connection")
+
+// final returns a failure in a form that client-go does not repeat. It would otherwise send the request ten more times.
+func final(answer *http.Response, err error) (*http.Response, error) {
+	switch {
+	case err == nil:
+		answer.Header.Del("Retry-After")
+	case utilnet.IsConnectionReset(err) || utilnet.IsProbableEOF(err) || utilnet.IsHTTP2ConnectionLost(err):
+		err = errBroken
+	}
+	return answer, err
 }
 
 // isUnsent reports whether a request has failed before it had a connection.

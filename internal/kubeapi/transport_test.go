@@ -2,12 +2,16 @@ package kubeapi
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	coordinationv1 "k8s.io/client-go/kubernetes/typed/coordination/v1"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 const (
@@ -32,113 +36,155 @@ func TestFailedRequestWaitsAsItsSenderCanBear(t *testing.T) {
 		time.AfterFunc(3*s, cancel)
 		return ctx
 	}
-	terminated := func(p *process) context.Context {
-		time.AfterFunc(3*s, p.sigterm)
-		return p.work
-	}
 	deposed := func(p *process) context.Context {
 		time.AfterFunc(3*s, func() { p.lease.isLost.Store(true) })
 		return p.work
 	}
 	for name, c := range map[string]struct {
-		request       string
-		context       func(*process) context.Context
-		fault         fault
-		lasts         time.Duration
-		status, sends int
-		takes         time.Duration
+		request    string
+		context    func(*process) context.Context
+		fault      fault
+		lasts      time.Duration
+		status     int
+		isRepeated bool
+		takes      time.Duration
 	}{
-		"a watch waits for the whole outage":       {watch, ofNobody, always(refused), 90 * s, 200, 2, 90 * s},
-		"a list waits behind a load balancer":      {list, ofNobody, always(503), 60 * s, 200, 2, 60 * s},
-		"a read of the term is repeated":           {get, ofTerm, always(503), 8 * s, 200, 2, 8 * s},
-		"a write without a connection is repeated": {create, ofTerm, always(refused), 8 * s, 200, 2, 8 * s},
-		"a write that may have arrived is not":     {create, ofTerm, always(503), 8 * s, 503, 1, 8 * s},
-		"a write after its term is not":            {create, deposed, always(refused), 8 * s, refused, 1, 8 * s},
-		"a write waits while etcd is full":         {create, ofTerm, only(500, isWrite), 8*s - 1, 500, 1, 8 * s},
-		"a write waits while all are denied":       {create, ofTerm, only(403, isWrite), 8*s - 1, 403, 1, 8 * s},
-		"the term waits for a LeaseDuration":       {create, ofTerm, always(refused), 90 * s, refused, 1, 15 * s},
-		"the context ends the wait":                {create, cancelled, always(503), 90 * s, 503, 1, 3 * s},
-		"SIGTERM ends the wait":                    {watch, terminated, always(503), 90 * s, 503, 1, 3 * s},
-		"a webhook does not wait":                  {list, ofWebhook, always(503), 90 * s, 503, 1, 0},
-		"an unknown sender does not wait":          {get, ofNobody, always(503), 90 * s, 503, 1, 0},
-		"another cluster does not wait":            {"GET https://other/pods", ofTerm, always(503), 90 * s, 503, 1, 0},
-		"a 401 does not wait":                      {watch, ofNobody, always(401), 90 * s, 401, 1, 0},
-		"a watch of a broken resource fails":       {watch, ofNobody, only(503, isForPods), 90 * s, 503, 1, 0},
-		"a write of a broken resource fails":       {create, ofTerm, only(500, isForPods), 90 * s, 500, 1, 0},
+		"a watch waits for the whole outage":       {watch, ofNobody, always(refused), 90 * s, 200, true, 90 * s},
+		"an informer's list is repeated":           {list, ofNobody, always(503), 8 * s, 200, true, 8 * s},
+		"that list waits for 15s at most":          {list, ofNobody, always(503), 60 * s, 503, true, 15 * s},
+		"a read of the term is repeated":           {get, ofTerm, always(503), 8 * s, 200, true, 8 * s},
+		"a write without a connection is repeated": {create, ofTerm, always(refused), 8 * s, 200, true, 8 * s},
+		"a write that may have arrived is not":     {create, ofTerm, always(503), 8 * s, 503, false, 8 * s},
+		"a write on a broken connection is not":    {create, ofTerm, always(reset), 8 * s, refused, false, 8 * s},
+		"the end of the term ends the wait":        {create, deposed, always(refused), 8 * s, refused, false, 3 * s},
+		"the term waits for 15s at most":           {create, ofTerm, always(refused), 90 * s, refused, false, 15 * s},
+		"the context ends the wait":                {create, cancelled, always(503), 90 * s, 503, false, 3 * s},
+		"a webhook does not wait":                  {list, ofWebhook, always(503), 90 * s, 503, false, 0},
+		"an unknown sender does not wait":          {get, ofNobody, always(503), 90 * s, 503, false, 0},
+		"a collector's list does not wait":         {get + "?limit=500&resourceVersion=0", ofNobody, always(503), 90 * s, 503, false, 0},
+		"another cluster does not wait":            {"GET https://other/pods", ofTerm, always(503), 90 * s, 503, false, 0},
+		"a 401 does not wait":                      {watch, ofNobody, always(401), 90 * s, 401, false, 0},
+		"a 429 does not wait":                      {watch, ofNobody, always(429), 90 * s, 429, false, 0},
+		"a watch of a broken resource fails":       {watch, ofNobody, only(503, isForPods), 90 * s, 503, false, 0},
+		"a write of a broken resource fails":       {create, ofTerm, only(500, isForPods), 90 * s, 500, false, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inProcess(t, func(t *testing.T, p *process) {
+			inAllSetups(t, func(t *testing.T, p *process) {
 				p.suffer(c.fault, c.lasts)
 				status, took := p.request(c.context(p), c.request)
 				sends := p.count("GET /pods") + p.count("POST /pods")
-				if status != c.status || sends != c.sends || took < c.takes || took > c.takes+min(c.takes, s/2) {
-					t.Errorf("status %d after %d sends and %v, want %d after %d and %v", status, sends, took, c.status, c.sends, c.takes)
+				if status != c.status || sends > 1 != c.isRepeated || took < c.takes || took > c.takes+min(c.takes, s/2) {
+					t.Errorf("status %d after %d sends and %v, want %d after %v", status, sends, took, c.status, c.takes)
 				}
 			})
 		})
 	}
 }
 
-func TestFiftyInformersShareOneProbeAndWaitUntilTheServerIsReady(t *testing.T) {
-	inProcess(t, func(t *testing.T, p *process) {
+func inAllSetups(t *testing.T, test func(*testing.T, *process)) {
+	for name, d := range allSetups {
+		t.Run(name, func(t *testing.T) { inProcess(t, d, test) })
+	}
+}
+
+func TestWriteIsNotRepeatedIfItsTermEndsWithTheOutage(t *testing.T) {
+	inAllSetups(t, func(t *testing.T, p *process) {
+		p.suffer(always(refused), 3100*time.Millisecond)
+		time.AfterFunc(3200*time.Millisecond, func() {
+			p.lease.isLost.Store(true)
+			p.request(t.Context(), get)
+		})
+		if status, _ := p.request(p.work, create); status != refused || p.count("POST /pods") != 1 {
+			t.Errorf("status %d after %d sends", status, p.count("POST /pods"))
+		}
+	})
+}
+
+func TestWriteWaitsWhileTheLeaseCannotBeWrittenEither(t *testing.T) {
+	for _, d := range []durations{defaults, openShift} {
+		for _, want := range []int{403, 500} {
+			inProcess(t, d, func(t *testing.T, p *process) {
+				p.suffer(only(want, isWrite), 8*time.Second-1)
+				if status, took := p.request(p.work, create); status != want || took != 8*time.Second || p.count("POST /pods") != 1 {
+					t.Errorf("%v: status %d after %v", d, status, took)
+				}
+			})
+		}
+	}
+}
+
+func TestServedRequestEndsTheOutageThoughProbesStillFail(t *testing.T) {
+	inAllSetups(t, func(t *testing.T, p *process) {
+		p.suffer(always(refused), time.Hour)
+		time.AfterFunc(2*time.Second-1, func() { p.suffer(only(500, func(r *http.Request) bool { return !isForPods(r) }), time.Hour) })
+		var requests sync.WaitGroup
+		for _, line := range []string{create, get, watch, watch} {
+			requests.Go(func() {
+				if status, took := p.request(p.work, line); status != 200 || took > 2500*time.Millisecond {
+					t.Errorf("%s: status %d after %v", line, status, took)
+				}
+			})
+		}
+		requests.Wait()
+	})
+}
+
+func TestClientGoDoesNotMultiplyTheWait(t *testing.T) {
+	for _, failure := range []int{reset, 503} {
+		for monitors := 1; monitors <= 2; monitors++ {
+			inProcess(t, noElection, func(t *testing.T, p *process) {
+				if monitors == 2 {
+					must.Succeed(t, p.install(t).Check(t.Context()))
+				}
+				p.suffer(always(failure), time.Hour)
+				begin := time.Now()
+				_, err := coordinationv1.NewForConfigOrDie(p.cluster).Leases("ns").Get(p.work, "name", metav1.GetOptions{})
+				if took := time.Since(begin); err == nil || took != 15*time.Second {
+					t.Errorf("failure %d with %d Monitors: %v after %v", failure, monitors, err, took)
+				}
+			})
+		}
+	}
+}
+
+func TestStreamsPassUntouched(t *testing.T) {
+	for _, header := range []string{"Upgrade", "X-Stream-Protocol-Version", "Sec-WebSocket-Protocol"} {
+		inProcess(t, defaults, func(t *testing.T, p *process) {
+			p.suffer(always(refused), time.Hour)
+			r, _ := http.NewRequestWithContext(p.work, http.MethodGet, "https://api/exec", nil)
+			r.Header.Set(header, "v5.channel.k8s.io")
+			begin := time.Now()
+			if _, err := p.client.Do(r); err == nil || time.Since(begin) > 0 {
+				t.Errorf("%s: %v after %v", header, err, time.Since(begin))
+			}
+		})
+	}
+}
+
+func TestFiftyInformersShareOnePaceAndOutlastTheStartOfTheServer(t *testing.T) {
+	inAllSetups(t, func(t *testing.T, p *process) {
 		p.suffer(always(refused), time.Hour)
 		var informers sync.WaitGroup
 		for range 50 {
-			informers.Go(func() { p.request(t.Context(), watch) })
+			informers.Go(func() {
+				if status, took := p.request(t.Context(), watch); status != 200 || took > 66500*time.Millisecond {
+					t.Errorf("status %d after %v", status, took)
+				}
+			})
 		}
 		time.Sleep(time.Minute)
-		p.suffer(only(500, func(r *http.Request) bool { return r.URL.Path == "/readyz" }), 5*time.Second)
+		p.suffer(always(403), time.Hour) // The server has not loaded its roles.
 		time.Sleep(4 * time.Second)
-		if watches, probes := p.count("GET /pods"), p.count("GET /lease"); watches != 50 || probes > 130 {
+		if watches, probes := p.count("GET /pods"), p.count("GET /lease")+p.count("GET /livez"); watches > 50+130 || probes > 35 {
 			t.Errorf("%d watches and %d probes in 64s", watches, probes)
 		}
+		p.suffer(only(503, isForPods), 2*time.Second) // It has not loaded all resources.
 		informers.Wait()
 		time.Sleep(time.Minute)
 		p.locked(func() {
-			if len(p.log) != 2 || !strings.Contains(p.log[0], "connection refused") || !strings.Contains(p.log[1], `"after"="1m5`) {
+			if len(p.log) != 2 || !strings.Contains(p.log[0], "connection refused") || !strings.Contains(p.log[1], `"after"="1m`) {
 				t.Errorf("the log has %q", p.log)
 			}
 		})
-	})
-}
-
-func TestHealthyLeaderSendsNoProbesAndFewChecks(t *testing.T) {
-	inProcess(t, func(t *testing.T, p *process) {
-		p.suffer(only(500, isForPods), time.Hour)
-		for range 600 {
-			p.request(p.work, create)
-			time.Sleep(time.Second / 10)
-		}
-		if probes, renewals := p.count("GET /lease")+p.count("GET /readyz"), p.count("PUT /lease"); probes != 0 || renewals > 61 {
-			t.Errorf("%d probes and %d renewals in a minute", probes, renewals)
-		}
-	})
-}
-
-func TestRestoreEndsOnlyAProcessThatHasWatched(t *testing.T) {
-	inProcess(t, func(t *testing.T, p *process) {
-		p.lease.isLost.Store(true)
-		if p.RecordRestore(); p.Err() != nil {
-			t.Errorf("without a cache the error is %v", p.Err())
-		}
-		p.request(t.Context(), watch)
-		p.RecordRestore()
-		if time.Sleep(time.Second); len(p.ended) == 0 || !errors.Is(<-p.ended, ErrRestored) {
-			t.Error("Run has not returned ErrRestored")
-		}
-	})
-}
-
-func TestRevokedTokenEndsOnlyALeader(t *testing.T) {
-	inProcess(t, func(t *testing.T, p *process) {
-		p.lease.isLost.Store(true)
-		p.suffer(always(401), time.Hour)
-		if time.Sleep(time.Minute); len(p.ended) != 0 {
-			t.Fatalf("a follower ends with %v", <-p.ended)
-		}
-		p.lease.isLost.Store(false)
-		if time.Sleep(defaults.RetryPeriod); len(p.ended) == 0 || !errors.Is(<-p.ended, ErrUnauthorized) {
-			t.Error("Run has not returned ErrUnauthorized")
-		}
 	})
 }

@@ -2,86 +2,123 @@ package kubeapi
 
 import (
 	"context"
+	"slices"
 	"time"
 
-	"github.com/ndyakov/go-redlock/internal/outage"
+	"github.com/ndyakov/go-redlock/internal/backoff"
 )
 
-// awaitRecovery takes the failure of a request of the program. If an outage is the cause, it waits until that is over, and reports true.
-// It reports false as soon as our own requests show that there is none, and when ctx or Run ends.
-func (m *Monitor) awaitRecovery(ctx context.Context, kind Kind) bool {
-	waits := m.addWaiter(kind)
-	if waits == nil {
+// waiter is a failed request of the program. It waits until a later request is served.
+type waiter struct {
+	sender sender
+	isRead bool
+
+	// The wait ends when a request of the Kind needs is served whose number is above after.
+	needs Kind
+	after uint64
+
+	// wake gets true if an outage was the cause of the failure, so that another attempt is worthwhile.
+	hasSeenOutage bool
+	wake          chan bool
+}
+
+// queue has the waiters, the oldest first.
+type queue struct {
+	waiters     []*waiter
+	nextAttempt time.Time
+
+	// doubts has for each Kind the last failure outside an outage that has prompted a check.
+	doubts [2]struct {
+		at    time.Time
+		after uint64
+	}
+}
+
+// add reports whether w must wait. Outside an outage, checks are rare, so that requests which always fail are neither slowed nor
+// doubled. An informer always waits for one, because a failure costs it a back-off.
+func (q *queue) add(w *waiter, h history, now time.Time) bool {
+	w.after, w.hasSeenOutage, w.wake = h.trips, h.hasOutage(w.needs, now), make(chan bool, 1)
+	switch doubt := &q.doubts[w.needs]; {
+	case w.hasSeenOutage:
+	case now.Sub(doubt.at) >= probePeriod:
+		doubt.at, doubt.after, q.nextAttempt = now, w.after, now
+	case w.sender != leader:
+	case h.lastServed[w.needs] > doubt.after:
+		return false
+	default:
+		w.after = doubt.after
+	}
+	q.waiters = append(q.waiters, w)
+	return true
+}
+
+func (q *queue) remove(w *waiter) {
+	q.waiters = slices.DeleteFunc(q.waiters, func(other *waiter) bool { return other == w })
+}
+
+func (q *queue) has(needs Kind) bool {
+	return slices.ContainsFunc(q.waiters, func(w *waiter) bool { return w.needs == needs })
+}
+
+// release ends the waits that a result has ended. It gets the history from before and after that result.
+func (q *queue) release(before, h history, now time.Time) {
+	q.waiters = slices.DeleteFunc(q.waiters, func(w *waiter) bool {
+		w.hasSeenOutage = w.hasSeenOutage || before.hasOutage(w.needs, now)
+		isOver := h.lastServed[w.needs] > w.after
+		if isOver {
+			w.wake <- w.hasSeenOutage
+		}
+		return isOver
+	})
+}
+
+// claimAttempt reports whether it is time for the next attempt on behalf of all waiters.
+func (q *queue) claimAttempt(now time.Time) bool {
+	if len(q.waiters) == 0 || now.Before(q.nextAttempt) {
 		return false
 	}
-	defer m.update(func() { m.demand.waiters-- })
-	for hasSeenOutage := false; ctx.Err() == nil && waits.Err() == nil; {
-		v := m.view(kind)
-		switch {
-		case v.verdict != fine:
-			hasSeenOutage = true
-			m.logOutage(kind, v.cause())
-		case !v.isInDoubt[Read] && !v.isInDoubt[kind]:
-			return hasSeenOutage
-		}
-		select {
-		case <-v.changed:
-		case <-ctx.Done():
-		case <-waits.Done():
-		}
-	}
-	return false
+	q.nextAttempt = now.Add(pace)
+	return true
 }
 
-// addWaiter asks for a check if none has shown an outage yet. It returns the context of Run, or nil if no request may wait.
-func (m *Monitor) addWaiter(kind Kind) (waits context.Context) {
-	d := m.cfg.Durations()
+// repeatOneRead lets the oldest read try again, and reports whether there is one. If it fails, it goes to the end of the queue.
+func (q *queue) repeatOneRead() bool {
+	i := slices.IndexFunc(q.waiters, func(w *waiter) bool { return w.isRead })
+	if i >= 0 {
+		q.waiters[i].wake <- true
+		q.remove(q.waiters[i])
+	}
+	return i >= 0
+}
+
+// await holds a failed request, and reports whether an outage was the cause, so that another attempt is worthwhile. It also returns
+// when ctx or the request's term ends. Nothing waits for a server that has never answered, so that a wrong address shows at once.
+func (m *Monitor) await(ctx context.Context, w *waiter) bool {
+	var waits, triesAlone bool
 	m.update(func() {
-		h, now := &m.history, time.Now()
-		if m.waits == nil || !h.hasAnswered() {
+		h, now := m.history, time.Now()
+		// A server that starts serves some resources before others, so there each informer has to try its own.
+		if triesAlone = w.sender != leader && !h.isAway && h.isStarting(now); triesAlone {
 			return
 		}
-		waits = m.waits
-		m.demand.waiters++
-		switch {
-		case judge(*h, kind, d, now) != fine:
-		case kind == Read || m.renew == nil:
-			h.recordDoubt(Read, d, now)
-		case h.recordDoubt(Write, d, now):
-			m.renew()
-		}
+		w.needs = m.provableKind(w.needs)
+		probe, _ := m.probe()
+		waits = h.hasAnswered() && (probe != nil || h.isAway) && m.queue.add(w, h, now)
 	})
-	return waits
-}
-
-// logOutage logs one line for each outage, in the place of the errors that the waiting requests would have caused.
-// It judges again under the mutex, because the outage may have ended since the caller saw it.
-func (m *Monitor) logOutage(kind Kind, cause error) {
-	d := m.cfg.Durations()
-	news := outage.NoNews
-	m.mu.Lock()
-	if now := time.Now(); judge(m.history, kind, d, now) != fine {
-		news, _ = m.outage.Record(true, now)
+	if !waits {
+		return triesAlone && backoff.Sleep(ctx, pace)
 	}
-	m.mu.Unlock()
-	if news == outage.Begins {
-		m.cfg.Log("Requests to the API server fail; they wait until it serves them again", "reason", cause.Error())
+	isPending := true
+	for begin := time.Now(); isPending && w.sender.isWorking(ctx); {
+		select {
+		case mayRepeat := <-w.wake:
+			return mayRepeat
+		case <-time.After(pace):
+		case <-ctx.Done():
+		}
+		// A check that is slow, and shows no outage, is not worth waiting for.
+		isPending = time.Since(begin) <= maxSilence+pace || m.view().hasOutage(w.needs, time.Now())
 	}
-}
-
-func (m *Monitor) logRecovery() {
-	d := m.cfg.Durations()
-	news, lasted := outage.NoNews, ""
-	m.mu.Lock()
-	needed := Read
-	if m.renew != nil {
-		needed = Write
-	}
-	if judge(m.history, needed, d, time.Now()) == fine {
-		news, lasted = m.outage.Record(false, time.Now())
-	}
-	m.mu.Unlock()
-	if news == outage.Ends {
-		m.cfg.Log("The API server serves requests again", "after", lasted)
-	}
+	m.update(func() { m.queue.remove(w) })
+	return w.hasSeenOutage
 }

@@ -2,10 +2,11 @@ package kubeapi
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"io"
 	"net"
 	"net/http"
-	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,16 +18,24 @@ import (
 	"github.com/go-logr/logr/funcr"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
 
-	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/backoff"
+	"github.com/ndyakov/go-redlock/internal/termkey"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 // These tests run in virtual time. test/baddays has the same faults with a real API server.
 
-// A fault returns the status of a request, or refused.
+// A fault returns the status of a request, or one of these failures.
 type fault func(*http.Request) int
 
-const refused = 0
+const (
+	refused = iota
+	reset
+	newCA
+	hangs
+)
 
 func always(status int) fault { return func(*http.Request) int { return status } }
 
@@ -39,58 +48,86 @@ func only(status int, matches func(*http.Request) bool) fault {
 	}
 }
 
-// process is a leader that renews its Lease, with its API server.
+// process is a leader with its API server.
 type process struct {
 	*Monitor
-	client  *http.Client
-	work    context.Context
-	lease   heldLease
-	sigterm context.CancelFunc
-	ended   chan error // It gets the result of Run.
+	election *Election
+	cluster  *rest.Config
+	client   *http.Client
+	work     context.Context
+	lease    heldLease
+	ended    chan error // It gets the result of Run.
 
 	mu       sync.Mutex
 	fault    fault
+	latency  time.Duration
 	requests map[string]int // The key is the method and the path.
 	log      []string
 }
 
-type heldLease struct {
-	candidate.Lease
-	isLost atomic.Bool
-}
+type heldLease struct{ isLost atomic.Bool }
 
-func (l *heldLease) Held() bool { return !l.isLost.Load() }
+func (l *heldLease) IsWorking() bool { return !l.isLost.Load() }
 
-func inProcess(t *testing.T, test func(*testing.T, *process)) {
+// durations are those of an election with a Lease.
+type durations struct{ lease, retry time.Duration }
+
+var (
+	defaults   = durations{15 * time.Second, 2 * time.Second}
+	openShift  = durations{137 * time.Second, 26 * time.Second}
+	noElection = durations{}
+
+	allSetups = map[string]durations{"default durations": defaults, "long durations": openShift, "no Lease": noElection}
+)
+
+func inProcess(t *testing.T, d durations, test func(*testing.T, *process)) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &process{client: new(http.Client), fault: always(http.StatusOK), requests: make(map[string]int), ended: make(chan error, 1)}
-		p.Monitor = NewMonitor(Config{
-			Durations: func() Durations { return defaults }, HasLease: true, Probe: p.askForLease(http.MethodGet),
-			IsReady: Endpoints{Server: &url.URL{Scheme: "https", Host: "api"}, Client: p.client}.IsReady,
-			Log:     funcr.New(func(_, line string) { p.locked(func() { p.log = append(p.log, line) }) }, funcr.Options{}).Info,
-		})
-		p.client.Transport = p.Wrap("api")(p)
-		p.work = candidate.With(t.Context(), &candidate.Term{Lease: &p.lease})
+		p := &process{fault: always(http.StatusOK), requests: make(map[string]int), ended: make(chan error, 1)}
+		p.cluster = &rest.Config{Host: "https://api", Transport: p}
+		p.Monitor = p.install(t)
+		p.work = context.WithValue(t.Context(), termkey.Key{}, &p.lease)
 		ctx, cancel := context.WithCancel(t.Context())
-		p.sigterm = cancel
 		var running sync.WaitGroup
 		defer running.Wait()
 		defer cancel()
-		renewal := time.NewTimer(0)
-		running.Go(func() { p.ended <- p.Run(ctx, p.lease.Held) })
-		running.Go(func() { _ = p.Lead(ctx, func() { renewal.Reset(0) }) })
-		running.Go(func() { p.renewOn(ctx, renewal) })
+		if d != noElection {
+			p.election = NewElection(ElectionConfig{
+				LeaseDuration: func() time.Duration { return d.lease }, ReadLease: p.askForLease(http.MethodGet),
+				HasCache: p.HasWatched, Log: p.Monitor.log,
+			})
+			renewal := time.NewTimer(0)
+			running.Go(func() { p.ended <- p.election.Run(ctx, p.lease.IsWorking) })
+			running.Go(func() { _ = p.election.Lead(ctx, func() { renewal.Reset(0) }) })
+			running.Go(func() { p.renewOn(ctx, renewal, d.retry) })
+		}
+		p.request(ctx, "GET https://api/version")
 		time.Sleep(time.Second / 3)
 		test(t, p)
 	})
 }
 
-func (p *process) renewOn(ctx context.Context, renewal *time.Timer) {
+// install gives the process's client one more Monitor.
+func (p *process) install(t *testing.T) *Monitor {
+	m := Install(p.cluster, true, funcr.New(func(_, line string) { p.locked(func() { p.log = append(p.log, line) }) }, funcr.Options{}).Info)
+	var err error
+	p.client, err = rest.HTTPClientFor(p.cluster)
+	must.Succeed(t, err)
+	return m
+}
+
+// openWatch opens a watch that lasts until the end of the test.
+func (p *process) openWatch(t *testing.T) {
+	answer, err := p.client.Get(strings.TrimPrefix(watch, "GET "))
+	must.Succeed(t, err)
+	t.Cleanup(func() { _ = answer.Body.Close() })
+}
+
+func (p *process) renewOn(ctx context.Context, renewal *time.Timer, period time.Duration) {
 	for ctx.Err() == nil {
 		select {
 		case <-renewal.C:
-			renewal.Reset(defaults.RetryPeriod)
-			_ = p.Do(ctx, Write, p.askForLease(http.MethodPut))
+			renewal.Reset(period)
+			_ = p.election.Do(ctx, Write, p.askForLease(http.MethodPut))
 		case <-ctx.Done():
 		}
 	}
@@ -125,12 +162,24 @@ func (p *process) RoundTrip(r *http.Request) (*http.Response, error) {
 		body, _ = io.ReadAll(r.Body)
 	}
 	p.mu.Lock()
-	defer p.mu.Unlock()
 	p.requests[r.Method+" "+r.URL.Path]++
-	if status := p.fault(r); status != refused {
-		return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(string(body)))}, nil
+	status, latency := p.fault(r), p.latency
+	p.mu.Unlock()
+	if status == hangs {
+		latency = time.Hour
 	}
-	return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	switch {
+	case latency > 0 && !backoff.Sleep(r.Context(), latency):
+		return nil, r.Context().Err()
+	case status == refused:
+		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	case status == reset:
+		return nil, &net.OpError{Op: "read", Err: syscall.ECONNRESET}
+	case status == newCA:
+		return nil, &tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}
+	}
+	header := http.Header{"Retry-After": {"1"}}
+	return &http.Response{StatusCode: status, Header: header, Body: io.NopCloser(strings.NewReader(string(body)))}, nil
 }
 
 // suffer begins a fault that ends after d.

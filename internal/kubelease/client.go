@@ -23,10 +23,10 @@ type Config struct {
 	Namespace, Name string
 	Identity        string
 	Labels          map[string]string
-	Monitor         *kubeapi.Monitor
+	Election        *kubeapi.Election
 }
 
-// Probe returns a read of a Lease, for kubeapi.Config.Probe.
+// Probe returns a read of a Lease, for kubeapi.ElectionConfig.ReadLease.
 func Probe(client coordinationv1client.LeasesGetter, namespace, name string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		_, err := client.Leases(namespace).Get(ctx, name, metav1.GetOptions{})
@@ -36,7 +36,7 @@ func Probe(client coordinationv1client.LeasesGetter, namespace, name string) fun
 
 // Client sends the requests for one Lease. It is safe for concurrent use.
 type Client struct {
-	Monitor *kubeapi.Monitor
+	Election *kubeapi.Election
 
 	cfg    Config
 	api    coordinationv1client.LeaseInterface
@@ -45,7 +45,7 @@ type Client struct {
 
 // New returns a Client. It does no I/O.
 func New(cfg Config) *Client {
-	return &Client{Monitor: cfg.Monitor, cfg: cfg, api: cfg.Client.Leases(cfg.Namespace)}
+	return &Client{Election: cfg.Election, cfg: cfg, api: cfg.Client.Leases(cfg.Namespace)}
 }
 
 // Latest returns the Lease of the last answer, or nil. The caller must not change it.

@@ -13,8 +13,8 @@ import (
 
 var instance = candidate.Instance{Pod: "uid", Container: "manager", ID: "1", Crashes: 2}
 
-func durations() kubeapi.Durations {
-	return kubeapi.Durations{LeaseDuration: time.Minute, RetryPeriod: time.Second}
+func leaseDuration() time.Duration {
+	return time.Minute
 }
 
 func TestInstanceCountsOnlyUntilAnotherProcessWrites(t *testing.T) {
@@ -35,7 +35,7 @@ func TestInstanceCountsOnlyUntilAnotherProcessWrites(t *testing.T) {
 func TestLeaseOfACrashedLeaderIsReleasedAsItsHolderWouldHave(t *testing.T) {
 	for _, isOrLease := range []bool{true, false} {
 		var server leaseserver.Server
-		c := New(Config{Client: &leaseserver.Client{Server: &server}, Namespace: "default", Name: "web", Identity: "a", Monitor: kubeapi.NewMonitor(kubeapi.Config{Durations: durations})})
+		c := New(Config{Client: &leaseserver.Client{Server: &server}, Namespace: "default", Name: "web", Identity: "a", Election: kubeapi.NewElection(kubeapi.ElectionConfig{LeaseDuration: leaseDuration})})
 		claim := Claim{Began: time.Now(), Epoch: 7, LeaseDuration: time.Minute, Instance: instance, IsOrLease: isOrLease, Mark: &Mark{Election: "default/web"}}
 		holding, _, err := c.Take(t.Context(), nil, claim)
 		if err != nil {

@@ -31,7 +31,7 @@ type Holding struct {
 
 // Take writes this candidate over a Lease that was read, which may be nil. It returns the moment before the write was sent.
 func (c *Client) Take(ctx context.Context, over *coordinationv1.Lease, claim Claim) (*Holding, boottime.Instant, error) {
-	if err := c.Monitor.Err(); err != nil {
+	if err := c.Election.Err(); err != nil {
 		return nil, boottime.Instant{}, err
 	}
 	object, sent, err := c.write(ctx, c.held(over, claim), claim.LeaseDuration)

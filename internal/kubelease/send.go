@@ -30,7 +30,7 @@ func (c *Client) send(ctx context.Context, kind kubeapi.Kind, leaseDuration time
 	for sends := 1; ; sends++ {
 		requests.Go(func() {
 			var r result
-			r.err = c.Monitor.Do(ctx, kind, func(ctx context.Context) (err error) {
+			r.err = c.Election.Do(ctx, kind, func(ctx context.Context) (err error) {
 				r.object, err = request(ctx)
 				return err
 			})
@@ -54,7 +54,7 @@ func (c *Client) send(ctx context.Context, kind kubeapi.Kind, leaseDuration time
 // observe records an answer. known is the latest Lease from before its request was sent.
 func (c *Client) observe(known, object *coordinationv1.Lease) {
 	if hasGoneBack(known, object) {
-		c.Monitor.RecordRestore()
+		c.Election.RecordRestore()
 	}
 	c.latest.Store(object)
 }

@@ -27,8 +27,8 @@ type Config struct {
 	// PollPeriod is the time between a follower's reads of the Kubernetes Lease. It defaults to the RetryPeriod.
 	PollPeriod time.Duration
 
-	// Monitor judges the API server of the Lease. By default the Lock makes its own.
-	Monitor *kubeapi.Monitor
+	// APIServer judges the API server of the Lease. By default the Lock makes its own.
+	APIServer *kubeapi.Election
 
 	// LastTerm comes from an earlier Lock of this process for the same election, whose elector has returned.
 	LastTerm LastTerm

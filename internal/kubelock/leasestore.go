@@ -52,22 +52,18 @@ func newLeaseStore(l *Lock, field string, lease *Lease) (*leaseStore, error) {
 	case l.cfg.Namespace == "":
 		return nil, fmt.Errorf(`Namespace is "": %s needs that of the Lease`, field)
 	}
-	name, monitor := cmp.Or(lease.Name, l.cfg.Name), l.cfg.Monitor
-	if monitor == nil {
+	name, election := cmp.Or(lease.Name, l.cfg.Name), l.cfg.APIServer
+	if election == nil {
 		probe := kubelease.Probe(lease.Client, l.cfg.Namespace, name)
-		monitor = kubeapi.NewMonitor(kubeapi.Config{Durations: l.durations, Probe: probe, HasLease: true, Log: l.info})
+		election = kubeapi.NewElection(kubeapi.ElectionConfig{LeaseDuration: l.leaseDuration, ReadLease: probe, Log: l.info})
 	}
 	client := kubelease.New(kubelease.Config{
-		Client: lease.Client, Namespace: l.cfg.Namespace, Name: name, Identity: l.cfg.Identity, Labels: lease.Labels, Monitor: monitor,
+		Client: lease.Client, Namespace: l.cfg.Namespace, Name: name, Identity: l.cfg.Identity, Labels: lease.Labels, Election: election,
 	})
 	l.eventSubject = client.Latest
 	s := &leaseStore{Lock: l, client: client, turn: make(chan struct{}, 1), advancedAt: time.Now()}
 	s.leader.HolderIdentity = candidate.UnknownHolder
 	return s, nil
-}
-
-func (l *Lock) durations() kubeapi.Durations {
-	return kubeapi.Durations{LeaseDuration: l.leaseDuration(), RetryPeriod: l.cfg.RetryPeriod}
 }
 
 func (s *leaseStore) awaitTurn(ctx context.Context) (leave func(), _ error) {
@@ -228,7 +224,7 @@ func (s *leaseStore) probeLease(ctx context.Context) error {
 
 // writeLast makes the last write of a term. No later renewal makes up for a failure, so it tries twice.
 func writeLast(ctx context.Context, timeout time.Duration, write func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	err := write(ctx)
 	if err != nil && ctx.Err() == nil {
@@ -237,21 +233,39 @@ func writeLast(ctx context.Context, timeout time.Duration, write func(context.Co
 	return err
 }
 
+// releaseLease gives up if the server answers nothing within patience. A slow server gets twice as long, because a conflict costs two
+// more requests.
+func (s *leaseStore) releaseLease(ctx context.Context, holding *kubelease.Holding, claim kubelease.Claim, patience time.Duration) error {
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer cancel(nil)
+	giveUp := time.AfterFunc(patience, func() {
+		if !s.client.Election.HasAnsweredWithin(patience) {
+			cancel(fmt.Errorf("the API server has not answered for %v: %w", patience, context.DeadlineExceeded))
+		}
+	})
+	defer giveUp.Stop()
+	if err := writeLast(ctx, 2*patience, func(ctx context.Context) error { return holding.Release(ctx, claim) }); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
+}
+
 // releaseBoth releases a term. The release in Redis wakes the followers, so the Lease goes first, unless the API server is failing or
 // very slow.
 func (s *leaseStore) releaseBoth(ctx context.Context, holding *kubelease.Holding, claim kubelease.Claim, isAPIFailing bool,
 	releaseRedis func(isLeaseReleased bool) error) (leaseErr, redisErr error) {
-	timeout, headStart := 2*callTimeout(claim.LeaseDuration), s.cfg.RetryPeriod
+	patience, headStart := callTimeout(claim.LeaseDuration), s.cfg.RetryPeriod
 	if isAPIFailing {
 		headStart = s.cfg.RetryPeriod / 10
 	}
-	if isAPIFailing && !s.client.Monitor.IsAnswering() { // A server that answers may store a late renewal, which the release must undo.
-		timeout = s.cfg.RetryPeriod
+	// A server that answers may store a late renewal, which the release must undo.
+	if isAPIFailing && !s.client.Election.HasAnsweredWithin(2*s.cfg.RetryPeriod) {
+		patience = s.cfg.RetryPeriod
 	}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		leaseErr = writeLast(ctx, timeout, func(ctx context.Context) error { return holding.Release(ctx, claim) })
+		leaseErr = s.releaseLease(ctx, holding, claim, patience)
 	}()
 	select {
 	case <-done:

@@ -47,7 +47,7 @@ func (t *orLeaseTerm) start() {
 
 // monitorAPIServer ends the term if only a new process can use the API server again.
 func (t *orLeaseTerm) monitorAPIServer() {
-	err := t.store.client.Monitor.Lead(t.renewers.ctx, t.renewers.leaseIsDue.send)
+	err := t.store.client.Election.Lead(t.renewers.ctx, t.renewers.leaseIsDue.send)
 	if err == nil {
 		return
 	}

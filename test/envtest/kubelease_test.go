@@ -33,10 +33,10 @@ func TestLeaderRestoresItsLeaseUnlessAnotherHasHeldIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			_, namespace := newNamespace(t)
 			ctx, leases := t.Context(), kube.CoordinationV1().Leases(namespace)
-			durations := func() kubeapi.Durations { return kubeapi.Durations{LeaseDuration: full.Lease, RetryPeriod: full.Retry} }
+			leaseDuration := func() time.Duration { return full.Lease }
 			client := kubelease.New(kubelease.Config{
 				Client: kube.CoordinationV1(), Namespace: namespace, Name: "lost", Identity: "a",
-				Monitor: kubeapi.NewMonitor(kubeapi.Config{Durations: durations}),
+				Election: kubeapi.NewElection(kubeapi.ElectionConfig{LeaseDuration: leaseDuration}),
 			})
 			claim := kubelease.Claim{Began: time.Now(), Epoch: 7, LeaseDuration: time.Minute}
 			holding, _, err := client.Take(ctx, nil, claim)

@@ -1,0 +1,71 @@
+package kubeapi
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptrace"
+	"sync/atomic"
+	"time"
+)
+
+// leaseCall is a call of client-go for the Lease. It may take several round trips, because client-go repeats some requests.
+type leaseCall struct {
+	election *Election
+	kind     Kind
+	isProbe  bool
+
+	// isRecorded says that the call has passed the transport of its Monitor, which records each round trip.
+	isRecorded atomic.Bool
+}
+
+type leaseCallKey struct{}
+
+// Do makes a call for the Lease, with a timeout, and records its results. The call never waits for the end of an outage.
+func (e *Election) Do(ctx context.Context, kind Kind, call func(context.Context) error) error {
+	timeout := e.deadline()
+	if kind == Write { // An admission webhook that hangs costs a write 10s by default.
+		timeout = e.cfg.LeaseDuration()
+	}
+	return (&leaseCall{election: e, kind: kind}).do(ctx, timeout, call)
+}
+
+func (e *Election) probe(ctx context.Context) {
+	_ = (&leaseCall{election: e, isProbe: true}).do(ctx, maxPatience, e.cfg.ReadLease) // The result is recorded.
+}
+
+func (c *leaseCall) do(ctx context.Context, timeout time.Duration, call func(context.Context) error) error {
+	m := c.election.monitor.Load()
+	t := m.recordSend(trip{kind: c.kind, isOwn: true})
+	ctx, cancel := context.WithTimeout(context.WithValue(m.traceSuspects(ctx, t), leaseCallKey{}, c), timeout)
+	defer cancel()
+	record := func(err error) {
+		if !c.isRecorded.Load() && ctx.Err() == nil { // A call that has given up has no result, so the silence goes on.
+			m.recordResult(t, err)
+		}
+	}
+	// A client without our transport hides its round trips. If its call goes on after an answer, the server has asked it to slow down.
+	err := call(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: func() {
+		time.AfterFunc(pace, func() { record(nil) })
+	}}))
+	record(err)
+	c.election.monitor.Load().reconnectIfDue() // A follower may have no supervisor.
+	return err
+}
+
+// roundTrip is called by the outermost transport that the call passes.
+func (c *leaseCall) roundTrip(t *transport, r *http.Request) (*http.Response, error) {
+	e, m := c.election, t.monitor
+	if former := e.monitor.Load(); former != m {
+		former.update(func() { e.monitor.Store(m) })
+	}
+	c.isRecorded.Store(true)
+	trip := m.recordSend(trip{kind: c.kind, isOwn: true})
+	answer, err := t.next.RoundTrip(r)
+	if r.Context().Err() == nil {
+		m.recordResult(trip, errorOf(r, answer, err))
+	}
+	if c.isProbe {
+		return final(answer, err)
+	}
+	return answer, err
+}

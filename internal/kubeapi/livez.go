@@ -1,0 +1,96 @@
+package kubeapi
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+	"sync"
+
+	"k8s.io/client-go/rest"
+)
+
+// Install makes the clients that are made from cluster report to a new Monitor. With waits, their failed requests wait. Install does
+// no I/O. If cluster is invalid, Check says so, and so does each attempt to make a client.
+func Install(cluster *rest.Config, waits bool, log Log) *Monitor {
+	m := NewMonitor(log)
+	server, _, err := rest.DefaultServerUrlFor(cluster)
+	if err != nil {
+		server = new(url.URL)
+	}
+	forProbes := rest.CopyConfig(cluster)
+	forProbes.Wrap(func(next http.RoundTripper) http.RoundTripper { return probeTransport{m, next} })
+	l := livez{monitor: m, url: server.JoinPath("livez").String()}
+	l.transport = sync.OnceValues(func() (http.RoundTripper, error) {
+		if err != nil {
+			return nil, err
+		}
+		return rest.TransportFor(forProbes)
+	})
+	m.probeWithoutLease = l.probe
+	cluster.Wrap(func(next http.RoundTripper) http.RoundTripper {
+		return &transport{monitor: m, host: server.Host, waits: waits, next: next}
+	})
+	return m
+}
+
+// probeTransport sends a probe over the connections of an informer. A client with its own Dial or Proxy shares them with no other.
+type probeTransport struct {
+	monitor *Monitor
+	next    http.RoundTripper
+}
+
+func (t probeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if w := t.monitor.anyWatch(); w != nil {
+		return w.transport.RoundTrip(r)
+	}
+	return t.next.RoundTrip(r)
+}
+
+// livez is the probe of a process without a Lease. /livez needs no rights, and passes while a server shuts down in order.
+type livez struct {
+	monitor   *Monitor
+	url       string
+	transport func() (http.RoundTripper, error)
+}
+
+// probe believes a failure of /livez only if a real read fails too. /livez also fails if etcd needs more than 2s, or if only the etcd
+// for events is away.
+func (l livez) probe(ctx context.Context) {
+	m := l.monitor
+	t := m.recordSend(trip{isOwn: true})
+	ctx, cancel := context.WithTimeout(m.traceSuspects(markMonitored(ctx), t), maxPatience)
+	defer cancel()
+	transport, err := l.transport()
+	if err == nil {
+		err = fetch(ctx, transport, l.url, make(http.Header))
+	}
+	if w := m.anyWatch(); outcomeOf(err) >= untrusted && w != nil && outcomeOf(w.listOne(ctx)) == served {
+		err = nil
+	}
+	if ctx.Err() == nil {
+		m.recordResult(t, err)
+	}
+}
+
+// listOne reads the metadata of one watched object. That needs etcd, and an informer has the right to it.
+func (w *openWatch) listOne(ctx context.Context) error {
+	list, header := *w.request.URL, w.request.Header.Clone()
+	list.RawQuery = "limit=1"
+	header.Set("Accept", "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json")
+	return fetch(ctx, w.transport, list.String(), header)
+}
+
+func fetch(ctx context.Context, transport http.RoundTripper, address string, header http.Header) error {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return err
+	}
+	r.Header = header
+	answer, err := transport.RoundTrip(r)
+	if err == nil {
+		defer answer.Body.Close()
+		_, _ = io.CopyN(io.Discard, answer.Body, maxBuffered) // The connection can then be used again.
+	}
+	return errorOf(r, answer, err)
+}

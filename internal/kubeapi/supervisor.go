@@ -1,0 +1,108 @@
+package kubeapi
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// supervisor is the goroutine of a Monitor. It runs for as long as it has a user: an open watch, a waiting request or an Election. So a
+// program has nothing to start or to stop.
+type supervisor struct {
+	users int
+	stop  func()
+}
+
+// supervise keeps the supervisor running until stop is called.
+func (m *Monitor) supervise() (stop func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := &m.supervisor
+	if s.users++; s.users == 1 {
+		ctx, cancel := context.WithCancel(context.Background())
+		var running sync.WaitGroup
+		running.Go(func() { m.run(ctx) })
+		s.stop = func() {
+			cancel()
+			running.Wait()
+		}
+	}
+	return sync.OnceFunc(func() {
+		m.mu.Lock()
+		s.users--
+		isLast, stop := s.users == 0, s.stop
+		m.mu.Unlock()
+		if isLast {
+			stop()
+		}
+	})
+}
+
+func (m *Monitor) run(ctx context.Context) {
+	var probes sync.WaitGroup
+	defer probes.Wait()
+	defer m.logOutage()
+	for ctx.Err() == nil {
+		m.reconnectIfDue()
+		m.logOutage()
+		changed := m.view().changed
+		probe, pause := m.step()
+		if probe != nil {
+			probes.Go(func() { probe(ctx) })
+		}
+		select {
+		case <-changed:
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// step makes the attempt for the waiting requests if that is due. It returns a probe if the caller must send one, and the time until
+// the next step.
+func (m *Monitor) step() (probe func(context.Context), pause time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	h, now := &m.history, time.Now()
+	probe, hasLease := m.probe()
+	at, isNeeded := h.nextProbe(hasLease)
+	isDue := isNeeded && !at.After(now)
+	if m.queue.claimAttempt(now) {
+		switch hasOutage := h.hasOutage(Read, now); {
+		case hasOutage && m.queue.repeatOneRead():
+		case hasOutage || m.queue.has(Read):
+			isDue = true
+		default:
+			m.renewLeases()
+		}
+	}
+
+	pause = probePeriod
+	if !h.silence.since.IsZero() { // A connection may become overdue.
+		pause = pace
+	}
+	if isNeeded && !isDue {
+		pause = min(pause, at.Sub(now))
+	}
+	if len(m.queue.waiters) > 0 {
+		pause = min(pause, m.queue.nextAttempt.Sub(now))
+	}
+	if !isDue {
+		return nil, pause
+	}
+	h.askedAt = now
+	return probe, pause
+}
+
+// probeIfIdle reports whether the supervisor is not running. It then sends a probe, which may outlast the call, because a slow answer
+// still tells the next caller that the server works.
+func (m *Monitor) probeIfIdle(ctx context.Context) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	probe, _ := m.probe()
+	if m.supervisor.users > 0 || probe == nil || time.Since(m.history.answeredAt) < pace {
+		return false
+	}
+	go probe(context.WithoutCancel(ctx)) // Every probe ends within maxPatience.
+	return true
+}
