@@ -27,6 +27,7 @@
 //
 // In an operator, call AddJobs of package redlockctrl instead: see docs/operators.md#jobs. With any other controller-runtime manager,
 // add the Scheduler as a Runnable, and [Scheduler.Check] as a liveness check. It runs on every replica, whether or not that leads.
+// Give Config.CanWork the check of package apiwait, so that a replica without the API server leaves ticks to the others.
 //
 // # Late, failed and interrupted runs
 //

@@ -128,11 +128,13 @@
 // An Elector can be added to a controller-runtime manager. [Runnable] returns one that runs a controller while it leads. Give each
 // controller an election under its own name, and different replicas can lead the controllers of one manager:
 //
+//	api := apiwait.Enable(cluster) // Call it before ctrl.NewManager: see docs/api-server.md.
+//	...
 //	c, err := controller.NewUnmanaged("services", controller.Options{Reconciler: r, Logger: mgr.GetLogger()})
 //	...
 //	err = c.Watch(source.Kind(mgr.GetCache(), &corev1.Service{}, &handler.TypedEnqueueRequestForObject[*corev1.Service]{}))
 //	...
-//	elected, err := election.Runnable(election.Config{Manager: leases.Manager, Name: "services"}, c)
+//	elected, err := election.Runnable(election.Config{Manager: leases.Manager, Name: "services", CanWork: api.Check}, c)
 //	...
 //	err = mgr.Add(elected)
 //

@@ -9,13 +9,17 @@
 //
 // Make a [Lock] with [New], put it in the place of the LeaseLock, and run the elector with a context from [Lock.Context]:
 //
+//	api := apiwait.Enable(cluster) // cluster is the rest.Config, before any client is made from it.
 //	lock, err := resourcelock.New(resourcelock.Config{
-//		Manager: manager, Namespace: "default", Name: "my-controller", FastHandover: true,
+//		Manager: manager, Namespace: "default", Name: "my-controller", FastHandover: true, CanWork: api.Check,
 //	})
 //	...
 //	ctx, cancel := lock.Context(ctx)
 //	defer cancel()
 //	leaderelection.RunOrDie(ctx, leaderelection.LeaderElectionConfig{Lock: lock, ...})
+//
+// With package apiwait, a leader that alone has lost the API server makes way, and informers work again right after an outage: see
+// docs/api-server.md.
 //
 // This lock has no Kubernetes Lease, so it does not exclude replicas that still run a LeaseLock. To replace one in a rolling update,
 // set Config.OrLease, or follow docs/migrating.md#from-a-lease-to-redis-alone.
@@ -34,8 +38,8 @@
 //
 // # With controller-runtime
 //
-// To wire a manager without package redlockctrl, give it the lock, give it [Lock.BaseContext], and add the lock as a Runnable. Only all
-// three together stop the work as soon as the lease is lost:
+// To wire a manager without package redlockctrl, make the lock as above, with apiwait. Give the manager the lock and [Lock.BaseContext],
+// and add the lock as a Runnable. Only all three together stop the work as soon as the lease is lost:
 //
 //	mgr, err := ctrl.NewManager(cluster, ctrl.Options{
 //		LeaderElection:                      true,

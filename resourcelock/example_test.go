@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
+	"github.com/ndyakov/go-redlock/apiwait"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -79,13 +80,15 @@ func Example_clientGo() {
 func Example_controllerRuntime() {
 	m, closeAll := newManager()
 	defer closeAll()
+	cluster := &rest.Config{Host: "http://127.0.0.1:1"}
+	api := apiwait.Enable(cluster)
 	lock, err := resourcelock.New(resourcelock.Config{
-		Manager: m, Namespace: "default", Name: "my-controller", FastHandover: true,
+		Manager: m, Namespace: "default", Name: "my-controller", FastHandover: true, CanWork: api.Check,
 	})
 	if err != nil {
 		log.Fatal(err)
 	}
-	mgr, err := ctrl.NewManager(&rest.Config{Host: "http://nowhere.invalid"}, ctrl.Options{
+	mgr, err := ctrl.NewManager(cluster, ctrl.Options{
 		LeaderElection:                      true,
 		LeaderElectionResourceLockInterface: lock,
 		BaseContext:                         lock.BaseContext,

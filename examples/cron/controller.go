@@ -40,11 +40,13 @@ func addController(mgr ctrl.Manager, cfg cronjob.Config) error {
 		return err
 	}
 	needsLeader := false // any replica may run a tick, so each must know all jobs
+	// The default back-off would keep a status out of date for minutes after an outage of the API server.
+	backoff := workqueue.NewTypedItemExponentialFailureRateLimiter[ctrl.Request](5*time.Millisecond, retryPause)
 	return ctrl.NewControllerManagedBy(mgr).
 		For(&Task{}, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
 		Watches(&Task{}, handler.Funcs{UpdateFunc: reconcileSoon}).
 		WatchesRawSource(source.Channel(changes, &handler.EnqueueRequestForObject{})).
-		WithOptions(controller.Options{NeedLeaderElection: &needsLeader}).
+		WithOptions(controller.Options{NeedLeaderElection: &needsLeader, RateLimiter: backoff}).
 		Complete(newReconciler(mgr.GetClient(), mgr.GetAPIReader(), jobs))
 }
 

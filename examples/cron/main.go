@@ -2,6 +2,7 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"log/slog"
 	"os"
@@ -11,6 +12,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/metrics"
 
+	"github.com/ndyakov/go-redlock/apiwait"
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/cronjob"
 )
@@ -48,11 +50,13 @@ func run() error {
 	if err != nil {
 		return err
 	}
+	api := apiwait.Enable(cluster)
+	jobs.CanWork = api.Check // A replica without the API server may have old Tasks, so it leaves ticks to others.
 	mgr, err := ctrl.NewManager(cluster, options)
 	if err != nil {
 		return err
 	}
-	if err := addController(mgr, jobs); err != nil {
+	if err := errors.Join(addController(mgr, jobs), mgr.AddHealthzCheck("api-server", api.Liveness)); err != nil {
 		return err
 	}
 	return mgr.Start(ctrl.SetupSignalHandler())

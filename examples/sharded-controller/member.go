@@ -33,6 +33,7 @@ func runMember(ctx context.Context, name, redisAddr string, report func(reconcil
 		return err
 	}
 	defer leases.Close()
+	// The demo has no API server. In a cluster, add HealthCheck: apiwait.Enable(cluster).Check.
 	sharding, err := shardctrl.New(shards.Config{
 		Manager:       leases.Manager,
 		Namespace:     "shop",
@@ -47,7 +48,7 @@ func runMember(ctx context.Context, name, redisAddr string, report func(reconcil
 	if err != nil {
 		return err
 	}
-	// In a cluster: ctrl.NewManager(ctrl.GetConfigOrDie(), ...).
+	// In a cluster: ctrl.NewManager(cluster, ...).
 	mgr, err := demokit.NewManager(ctrl.Options{Metrics: metricsserver.Options{BindAddress: "0"}})
 	if err != nil {
 		return err

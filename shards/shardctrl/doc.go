@@ -3,7 +3,9 @@
 //
 // Make a [Sharding] with [New], add it to the manager, and give the controller its predicate, its source and its reconciler:
 //
-//	sharding, err := shardctrl.New(shards.Config{Manager: manager, Namespace: "shop", Name: "orders", Shards: 64})
+//	api := apiwait.Enable(cluster) // Call it before ctrl.NewManager: see docs/api-server.md.
+//	...
+//	sharding, err := shardctrl.New(shards.Config{Manager: manager, Namespace: "shop", Name: "orders", Shards: 64, HealthCheck: api.Check})
 //	...
 //	err = mgr.Add(sharding)
 //	...
@@ -11,6 +13,9 @@
 //		For(&shopv1.Order{}, builder.WithPredicates(sharding.Predicate())).
 //		WatchesRawSource(sharding.Source(mgr.GetCache(), &shopv1.OrderList{})).
 //		Complete(sharding.Reconciler(reconciler))
+//
+// With that HealthCheck, a replica that has lost the API server hands over its shards. In a manager from package redlockctrl, give
+// mgr.CheckAPIServer instead.
 //
 // # The three parts
 //

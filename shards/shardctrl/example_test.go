@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	"github.com/ndyakov/go-redlock/apiwait"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/shards"
@@ -17,11 +18,14 @@ import (
 
 // A controller whose ConfigMaps are distributed over all replicas.
 func Example() {
-	var (
-		mgr    ctrl.Manager // without leader election
-		leases *redlock.Manager
-	)
-	sharding, err := shardctrl.New(shards.Config{Manager: leases, Namespace: "shop", Name: "orders", Shards: 64})
+	var leases *redlock.Manager
+	cluster := ctrl.GetConfigOrDie()
+	api := apiwait.Enable(cluster)
+	mgr, err := ctrl.NewManager(cluster, ctrl.Options{}) // The manager has no election of its own.
+	if err != nil {
+		log.Fatal(err)
+	}
+	sharding, err := shardctrl.New(shards.Config{Manager: leases, Namespace: "shop", Name: "orders", Shards: 64, HealthCheck: api.Check})
 	if err != nil {
 		log.Fatal(err)
 	}

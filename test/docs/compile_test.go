@@ -20,6 +20,8 @@ import (
 
 // imports are added to a block without a package clause if it uses them. Statements may also use the names in testdata.
 var imports = map[string]string{
+	"apiwait":        "github.com/ndyakov/go-redlock/apiwait",
+	"shardctrl":      "github.com/ndyakov/go-redlock/shards/shardctrl",
 	"client":         "sigs.k8s.io/controller-runtime/pkg/client",
 	"context":        "context",
 	"controller":     "sigs.k8s.io/controller-runtime/pkg/controller",
