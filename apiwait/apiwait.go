@@ -17,18 +17,20 @@
 //
 //   - The watch of an informer waits for as long as that takes, and is then repeated.
 //   - The list with which an informer refreshes its cache waits for 15s at most.
-//   - A request with the context of a term waits for 15s at most, and only until the work is told to stop. That is the context of
+//   - A request with the context of a leader waits for 15s at most, and not while that leader stops. That is the context of
 //     Reconcile, of a Runnable or of OnStartedLeading under any election of this module, shards included.
 //   - Other requests fail at once, such as those of webhooks, probes, metrics collectors and client-go's own elector. Streams for exec
 //     and port-forward pass untouched.
 //
-// A write is repeated only if it had found no connection, and only within its term. Any other write returns its error after the wait,
-// so that the caller's next attempt succeeds. No request waits beyond its deadline, or before the server has answered once.
+// A write is repeated only if it could not even connect, and only while its sender still leads. Any other write may have arrived, so it
+// returns its error. It does that after the wait, so that a work queue counts one failure and not dozens.
+//
+// No request waits beyond its deadline. Nothing waits for a server that has never answered, so a wrong address shows at once.
 //
 // # What it costs
 //
-// While the program has an informer and sends no other requests, it asks /livez every 2s. That needs no rights. If /livez fails, it lists
-// the metadata of one object that it watches. While requests wait, one of them is repeated every 500ms, however many they are.
+// While the program has an informer and sends no other requests, it asks /livez every 2s. That needs no rights. If /livez fails, it also
+// lists one object of an informer's resource. While requests wait, one of them is repeated every 500ms, however many they are.
 //
 // If a connection serves no request for 10s, it is closed, and so are those of all informers. The clients then connect again, and may
 // reach a server that works.
@@ -48,7 +50,7 @@ import (
 type Server struct{ monitor *kubeapi.Monitor }
 
 // Enable changes cluster, so that the clients that are made from it afterwards wait out an outage. Call it when cluster has its address
-// and its credentials. If you call it twice, or also use package redlockctrl, a request still waits only once.
+// and its credentials. If you call it twice, or also use package redlockctrl, the waits do not add up.
 //
 // Enable does no I/O, and there is nothing to start or to stop. The beginning and the end of an outage are logged to klog, as client-go
 // logs its own lines.
@@ -59,8 +61,8 @@ func Enable(cluster *rest.Config) *Server {
 // Check returns an error while this process cannot use the API server. Give it to the field CanWork of an election or of jobs, or to
 // the field HealthCheck of shards.
 //
-// It fails within 2s if the server refuses connections or the credentials, and within 4.5s if the server is silent. A slow answer and
-// the status 429 count as answers. Check returns at once in a program with an informer. Otherwise it asks the server.
+// It fails about 5s after the server has become silent, or has begun to refuse connections or the credentials. A slow answer and
+// the status 429 count as answers. Check sends a request only if the program has had no recent answer.
 func (s *Server) Check(ctx context.Context) error { return s.monitor.Check(ctx) }
 
 // Liveness is a liveness check, as for a manager's AddHealthzCheck. It fails if the server has answered before, and for 10s has either

@@ -47,7 +47,8 @@ type Config struct {
 	// The price is the wait that MaxAPIOutage describes.
 	//
 	// The manager needs the rights to get, create and update leases, and all replicas must be in one cluster. The API server gets the
-	// same requests for the Lease as before, and each follower also reads Redis once per RetryPeriod. While Redis is away, priorities,
+	// same requests for the Lease as before, and with a RetryPeriod above 5s an idle replica with informers reads it every 5s.
+	// Each follower also reads Redis once per RetryPeriod. While Redis is away, priorities,
 	// the history of terms and "redlock step-down" do not work. With Redlock, the leader lives on any majority of the servers.
 	//
 	// The leader relies on Redis only if it can tell one server from another. For that, the server must report its run ID, and
@@ -72,7 +73,7 @@ type Config struct {
 	// By default, a request that fails in an outage waits for its end. That holds for the manager's clients, and for those made from
 	// its GetConfig. Package apiwait says which requests wait, and for how long.
 	//
-	// With AndLease no request waits. The field has no flag.
+	// With AndLease no request waits. A call of apiwait.Enable overrides both fields. This one has no flag.
 	NoWaitForAPIServer bool
 
 	// AndLease makes the leader need both its Kubernetes Lease and Redis. Such a leader excludes replicas that use only one of them, so

@@ -87,7 +87,7 @@ func openWatches(t *testing.T, cluster *rest.Config, n int) *atomic.Int32 {
 	must.Succeed(t, err)
 	var ended atomic.Int32
 	for range n {
-		answer, err := client.Get("http://api/pods?watch=true&allowWatchBookmarks=true")
+		answer, err := client.Get("http://api/api/v1/pods?watch=true&allowWatchBookmarks=true")
 		must.Succeed(t, err)
 		go func() {
 			_, _ = io.Copy(io.Discard, answer.Body)

@@ -11,6 +11,9 @@ const (
 	// probePeriod is the time between two probes otherwise. Probes overlap, so even a slow server answers one in each period.
 	probePeriod = 2 * time.Second
 
+	// maxLeaseGap is how long informers go without a probe if the Lease has a long RetryPeriod. The default one leaves no such gap.
+	maxLeaseGap = 5 * time.Second
+
 	// maxSilence is how long a working server may leave all requests unanswered.
 	maxSilence = probePeriod + pace
 
@@ -35,26 +38,28 @@ type trip struct {
 	// resource or one webhook.
 	isOwn bool
 
-	// isCached marks a read that the server can serve without etcd, such as a watch.
+	// isCached marks a request that the server can serve without etcd, such as a watch or a TokenReview.
 	isCached bool
 }
 
 // history sums up the recent round trips. A zero time means that its condition does not hold.
 type history struct {
-	// trips counts the requests that were sent, and results the results that count.
+	// trips counts the requests that were sent, and results those whose result can decide a check.
 	trips, results uint64
 
 	// lastServed has for each Kind the number of the latest trip which has shown that such requests work.
 	lastServed [2]uint64
 
-	// answeredAt is the time of the last answer. It came after the duration latency.
+	hasAnswered bool
+
+	// answeredAt is the time of the last answer that needed etcd. It came after the duration latency.
 	answeredAt time.Time
 	latency    time.Duration
 
 	// askedAt is when the latest trip was sent that makes a probe needless: another probe, or a request that was answered.
 	askedAt time.Time
 
-	// silence describes our own requests since the last answer that needed etcd.
+	// silence describes our own requests since answeredAt.
 	silence silence
 
 	// isAway says that one of our own reads has failed, and that nothing was served since. backAt is the first answer after that.
@@ -95,7 +100,9 @@ func (h *history) recordResult(t trip, o outcome, now time.Time) {
 	if !t.isOwn && o != served {
 		return
 	}
-	h.results++
+	if !t.isCached {
+		h.results++
+	}
 	if t.kind == Write {
 		h.writesFail = o != served
 	}
@@ -108,9 +115,9 @@ func (h *history) recordResult(t trip, o outcome, now time.Time) {
 }
 
 func (h *history) recordAnswer(t trip, o outcome, now time.Time) {
-	h.answeredAt, h.firstUntrusted, h.lastUntrusted = now, time.Time{}, time.Time{}
+	h.hasAnswered, h.firstUntrusted, h.lastUntrusted = true, time.Time{}, time.Time{}
 	if !t.isCached {
-		h.silence, h.latency = silence{}, now.Sub(t.sentAt)
+		h.silence, h.answeredAt, h.latency = silence{}, now, now.Sub(t.sentAt)
 		h.askedAt = later(h.askedAt, t.sentAt)
 	}
 	if h.isAway && h.backAt.IsZero() {

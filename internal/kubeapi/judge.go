@@ -2,8 +2,6 @@ package kubeapi
 
 import "time"
 
-func (h history) hasAnswered() bool { return !h.answeredAt.IsZero() }
-
 // hasOutage reports whether all requests of this kind would fail now.
 func (h history) hasOutage(kind Kind, now time.Time) bool {
 	isSilent := h.silence.hasRead && now.Sub(h.silence.since) > h.allow(maxSilence)
@@ -18,7 +16,7 @@ func (h history) isStarting(now time.Time) bool { return now.Sub(h.backAt) < sta
 
 // untrustedFor returns for how long credentials that have worked before have been useless.
 func (h history) untrustedFor() time.Duration {
-	if !h.hasAnswered() {
+	if !h.hasAnswered {
 		return 0
 	}
 	return h.lastUntrusted.Sub(h.firstUntrusted)
@@ -31,9 +29,13 @@ func (h history) patience() (time.Duration, bool) {
 
 // nextProbe returns when the next probe is due if no request waits, and false if none is needed. With a Lease, its requests take the
 // place of probes for as long as they are answered.
-func (h history) nextProbe(hasLease bool) (time.Time, bool) {
-	if hasLease && !h.silence.hasFailed && !h.isAway {
-		return later(h.askedAt, h.silence.since).Add(probePeriod), !h.silence.since.IsZero()
+func (h history) nextProbe(hasLease, hasWatch bool) (time.Time, bool) {
+	switch {
+	case !hasLease || h.silence.hasFailed || h.isAway:
+		return h.askedAt.Add(probePeriod), true
+	case !h.silence.since.IsZero():
+		return later(h.askedAt, h.silence.since).Add(probePeriod), true
+	default:
+		return later(h.askedAt, h.answeredAt).Add(maxLeaseGap), hasWatch
 	}
-	return h.askedAt.Add(probePeriod), true
 }

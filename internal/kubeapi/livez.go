@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync"
 
 	"k8s.io/client-go/rest"
@@ -77,6 +78,9 @@ func (l livez) probe(ctx context.Context) {
 func (w *openWatch) listOne(ctx context.Context) error {
 	list, header := *w.request.URL, w.request.Header.Clone()
 	list.RawQuery = "limit=1"
+	if selector := w.request.URL.Query().Get("fieldSelector"); strings.HasPrefix(selector, "metadata.name=") {
+		list.RawQuery += "&fieldSelector=" + url.QueryEscape(selector) // The informer's role may allow only this name.
+	}
 	header.Set("Accept", "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json")
 	return fetch(ctx, w.transport, list.String(), header)
 }

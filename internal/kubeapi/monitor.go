@@ -89,41 +89,42 @@ func (m *Monitor) recordResult(t trip, err error) {
 
 // Check returns an error while this process cannot use the API server.
 func (m *Monitor) Check(ctx context.Context) error {
-	v := m.view()
-	isInformed := !m.probeIfIdle(ctx) && (v.hasAnswered() || v.isAway)
-	if !isInformed {
-		v = m.awaitResult(ctx, v)
-		isInformed = time.Since(v.answeredAt) < v.allow(maxSilence)
+	before := m.view()
+	isStale := m.refresh()
+	if isStale {
+		m.awaitResult(ctx, before)
 		m.reconnectIfDue()
 	}
-	if isInformed && !v.hasOutage(Read, time.Now()) {
+	v := m.view()
+	isStale = isStale && time.Since(v.answeredAt) >= v.allow(maxSilence)
+	if !isStale && !v.hasOutage(Read, time.Now()) {
 		return nil
 	}
 	return fmt.Errorf("asking the API server: %w", v.cause(Read))
 }
 
-// awaitResult returns the view after the next answer or failure. It gives up shortly before ctx ends, because the caller's own timeout
+// awaitResult waits for the next answer or failure. It gives up shortly before ctx ends, because the caller's own timeout
 // would not name the API server.
-func (m *Monitor) awaitResult(ctx context.Context, before view) view {
+func (m *Monitor) awaitResult(ctx context.Context, before view) {
 	timeout := before.allow(maxSilence)
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline)*9/10)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	v := before
-	for v.results == before.results && ctx.Err() == nil {
+	for v := before; v.results == before.results && ctx.Err() == nil; v = m.view() {
 		select {
 		case <-v.changed:
 		case <-ctx.Done():
 		}
-		v = m.view()
 	}
-	return v
 }
 
 // Err returns an error if only a new process can use the server again.
-func (m *Monitor) Err() error { return m.untrustedErr(firstPatience) }
+func (m *Monitor) Err() error {
+	defer m.refresh() // The next call needs a new result, and informers that get a 401 keep no supervisor running.
+	return m.untrustedErr(firstPatience)
+}
 
 func (m *Monitor) untrustedErr(after time.Duration) error {
 	switch v := m.view(); {

@@ -3,7 +3,9 @@ package kubeapi
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -72,4 +74,48 @@ func TestCheckNamesAnInvalidAddress(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "no host") {
 		t.Errorf("Check returns %v", err)
 	}
+}
+
+func TestCheckNoticesALostEtcdThoughSomeRequestsAreServed(t *testing.T) {
+	served := []string{watch, "GET https://api/version", "GET https://api/apis/apps/v1", "POST https://api/apis/authentication.k8s.io/v1/tokenreviews"}
+	needsEtcd := func(r *http.Request) bool { return !slices.Contains(served, r.Method+" "+r.URL.String()) }
+	inAllSetups(t, func(t *testing.T, p *process) {
+		p.openWatch(t)
+		p.suffer(only(hangs, needsEtcd), time.Hour)
+		time.Sleep(7500 * time.Millisecond)
+		for _, line := range served {
+			if p.request(p.work, line); p.Check(t.Context()) == nil {
+				t.Errorf("the check passes after %s", line)
+			}
+		}
+	})
+}
+
+func TestInnerMonitorAlsoDoubtsLivez(t *testing.T) {
+	inProcess(t, noElection, func(t *testing.T, p *process) {
+		p.install(t)
+		p.openWatch(t)
+		p.suffer(only(500, func(r *http.Request) bool { return !isForPods(r) }), time.Hour)
+		if got := p.checks(); strings.Contains(got, "x") {
+			t.Errorf("got %s", got)
+		}
+	})
+}
+
+func TestManyChecksShareOneProbe(t *testing.T) {
+	inProcess(t, noElection, func(t *testing.T, p *process) {
+		p.locked(func() { p.latency = time.Second })
+		time.Sleep(time.Minute)
+		var checks sync.WaitGroup
+		for range 100 {
+			checks.Go(func() {
+				if err := p.Check(t.Context()); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		if checks.Wait(); p.count("GET /livez") != 1 {
+			t.Errorf("%d probes", p.count("GET /livez"))
+		}
+	})
 }

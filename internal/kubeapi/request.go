@@ -3,6 +3,8 @@ package kubeapi
 import (
 	"context"
 	"net/http"
+	"regexp"
+	"strings"
 
 	"github.com/ndyakov/go-redlock/internal/termkey"
 )
@@ -38,14 +40,20 @@ func (s sender) isWorking(ctx context.Context) bool {
 	return ctx.Err() == nil && (s != leader || termkey.IsWorking(ctx))
 }
 
-// tripOf describes a request of the program. Only a leader's write counts as one: events and token reviews also pass while a webhook or
-// a full etcd stops the work.
+// resourcePath matches the path of objects, but not that of discovery, /version or /readyz.
+var resourcePath = regexp.MustCompile(`/(api|apis/[^/]+)/[^/]+/.`)
+
+// tripOf describes a request of the program. Only a leader's write counts as one, because events may be stored while a webhook or a full
+// etcd stops the work.
 func tripOf(r *http.Request, s sender) trip {
-	query := r.URL.Query()
-	if s == leader && r.Method != http.MethodGet && !query.Has("dryRun") {
+	switch path, query := r.URL.Path, r.URL.Query(); {
+	case query.Has("watch"), query.Has("resourceVersion"), strings.HasSuffix(path, "reviews"), !resourcePath.MatchString(path):
+		return trip{kind: Read, isCached: true}
+	case s == leader && r.Method != http.MethodGet && !query.Has("dryRun"):
 		return trip{kind: Write}
+	default:
+		return trip{kind: Read}
 	}
-	return trip{kind: Read, isCached: query.Has("watch") || query.Has("resourceVersion")}
 }
 
 // isStream reports whether r opens a stream for exec, attach or port-forward. client-go adds the header Upgrade only below our
@@ -54,7 +62,7 @@ func isStream(r *http.Request) bool {
 	return r.Header.Get("Upgrade") != "" || r.Header.Get("X-Stream-Protocol-Version") != "" || r.Header.Get("Sec-Websocket-Protocol") != ""
 }
 
-// monitoredKey marks the context of a request that has passed a Monitor. So it waits only once if a client has two.
+// monitoredKey marks the context of a request that a Monitor has taken charge of. So it waits only once if a client has two.
 type monitoredKey struct{}
 
 func markMonitored(ctx context.Context) context.Context {

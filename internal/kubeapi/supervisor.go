@@ -65,7 +65,7 @@ func (m *Monitor) step() (probe func(context.Context), pause time.Duration) {
 	defer m.mu.Unlock()
 	h, now := &m.history, time.Now()
 	probe, hasLease := m.probe()
-	at, isNeeded := h.nextProbe(hasLease)
+	at, isNeeded := h.nextProbe(hasLease, len(m.watches) > 0)
 	isDue := isNeeded && !at.After(now)
 	if m.queue.claimAttempt(now) {
 		switch hasOutage := h.hasOutage(Read, now); {
@@ -94,15 +94,22 @@ func (m *Monitor) step() (probe func(context.Context), pause time.Duration) {
 	return probe, pause
 }
 
-// probeIfIdle reports whether the supervisor is not running. It then sends a probe, which may outlast the call, because a slow answer
-// still tells the next caller that the server works.
-func (m *Monitor) probeIfIdle(ctx context.Context) bool {
+// refresh reports whether the history is too old for a check. It then sees to it that a probe is under way.
+func (m *Monitor) refresh() (isStale bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	probe, _ := m.probe()
-	if m.supervisor.users > 0 || probe == nil || time.Since(m.history.answeredAt) < pace {
+	h, now := &m.history, time.Now()
+	switch probe, _ := m.probe(); {
+	case m.supervisor.users > 0 || probe == nil:
+		return !h.hasAnswered && !h.isAway
+	case now.Sub(h.answeredAt) < pace:
 		return false
+	case now.Sub(h.askedAt) < pace:
+		return !h.isAway
+	default:
+		h.askedAt = now
+		// The probe may outlast the check, because a slow answer still informs the next one. It ends within maxPatience.
+		go probe(context.Background())
+		return true
 	}
-	go probe(context.WithoutCancel(ctx)) // Every probe ends within maxPatience.
-	return true
 }

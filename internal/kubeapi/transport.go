@@ -33,16 +33,17 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Host != t.host || isStream(r) {
 		return t.next.RoundTrip(r)
 	}
-	if r.Context().Value(monitoredKey{}) != nil {
-		return t.send(r, other)
+	s := senderOf(r)
+	call, isForLease := r.Context().Value(leaseCallKey{}).(*leaseCall)
+	if r.Context().Value(monitoredKey{}) != nil || !t.waits && !isForLease {
+		return t.send(r, s)
 	}
 	r = r.WithContext(markMonitored(r.Context()))
-	if c, ok := r.Context().Value(leaseCallKey{}).(*leaseCall); ok {
-		return c.roundTrip(t, r)
+	if isForLease {
+		return call.roundTrip(t, r)
 	}
-	s := senderOf(r)
 	answer, err := t.send(r, s)
-	if !t.waits || s == other || !t.mayBeOutage(r, s, answer, err) {
+	if s == other || !t.mayBeOutage(r, s, answer, err) {
 		return answer, err
 	}
 	return t.hold(r, s, answer, err)

@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	watch  = "GET https://api/pods?watch=true&allowWatchBookmarks=true"
-	list   = "GET https://api/pods?resourceVersion=7"
-	get    = "GET https://api/pods"
-	create = "POST https://api/pods"
+	watch  = "GET https://api/api/v1/pods?watch=true&allowWatchBookmarks=true"
+	list   = "GET https://api/api/v1/pods?resourceVersion=7"
+	get    = "GET https://api/api/v1/pods"
+	create = "POST https://api/api/v1/pods"
 )
 
 func isWrite(r *http.Request) bool   { return r.Method != http.MethodGet }
-func isForPods(r *http.Request) bool { return r.URL.Path == "/pods" }
+func isForPods(r *http.Request) bool { return r.URL.Path == "/api/v1/pods" }
 
 func TestFailedRequestWaitsAsItsSenderCanBear(t *testing.T) {
 	const s = time.Second
@@ -62,7 +62,7 @@ func TestFailedRequestWaitsAsItsSenderCanBear(t *testing.T) {
 		"a webhook does not wait":                  {list, ofWebhook, always(503), 90 * s, 503, false, 0},
 		"an unknown sender does not wait":          {get, ofNobody, always(503), 90 * s, 503, false, 0},
 		"a collector's list does not wait":         {get + "?limit=500&resourceVersion=0", ofNobody, always(503), 90 * s, 503, false, 0},
-		"another cluster does not wait":            {"GET https://other/pods", ofTerm, always(503), 90 * s, 503, false, 0},
+		"another cluster does not wait":            {"GET https://other/api/v1/pods", ofTerm, always(503), 90 * s, 503, false, 0},
 		"a 401 does not wait":                      {watch, ofNobody, always(401), 90 * s, 401, false, 0},
 		"a 429 does not wait":                      {watch, ofNobody, always(429), 90 * s, 429, false, 0},
 		"a watch of a broken resource fails":       {watch, ofNobody, only(503, isForPods), 90 * s, 503, false, 0},
@@ -72,7 +72,7 @@ func TestFailedRequestWaitsAsItsSenderCanBear(t *testing.T) {
 			inAllSetups(t, func(t *testing.T, p *process) {
 				p.suffer(c.fault, c.lasts)
 				status, took := p.request(c.context(p), c.request)
-				sends := p.count("GET /pods") + p.count("POST /pods")
+				sends := p.count("GET /api/v1/pods") + p.count("POST /api/v1/pods")
 				if status != c.status || sends > 1 != c.isRepeated || took < c.takes || took > c.takes+min(c.takes, s/2) {
 					t.Errorf("status %d after %d sends and %v, want %d after %v", status, sends, took, c.status, c.takes)
 				}
@@ -94,8 +94,8 @@ func TestWriteIsNotRepeatedIfItsTermEndsWithTheOutage(t *testing.T) {
 			p.lease.isLost.Store(true)
 			p.request(t.Context(), get)
 		})
-		if status, _ := p.request(p.work, create); status != refused || p.count("POST /pods") != 1 {
-			t.Errorf("status %d after %d sends", status, p.count("POST /pods"))
+		if status, _ := p.request(p.work, create); status != refused || p.count("POST /api/v1/pods") != 1 {
+			t.Errorf("status %d after %d sends", status, p.count("POST /api/v1/pods"))
 		}
 	})
 }
@@ -105,7 +105,7 @@ func TestWriteWaitsWhileTheLeaseCannotBeWrittenEither(t *testing.T) {
 		for _, want := range []int{403, 500} {
 			inProcess(t, d, func(t *testing.T, p *process) {
 				p.suffer(only(want, isWrite), 8*time.Second-1)
-				if status, took := p.request(p.work, create); status != want || took != 8*time.Second || p.count("POST /pods") != 1 {
+				if status, took := p.request(p.work, create); status != want || took != 8*time.Second || p.count("POST /api/v1/pods") != 1 {
 					t.Errorf("%v: status %d after %v", d, status, took)
 				}
 			})
@@ -175,7 +175,7 @@ func TestFiftyInformersShareOnePaceAndOutlastTheStartOfTheServer(t *testing.T) {
 		time.Sleep(time.Minute)
 		p.suffer(always(403), time.Hour) // The server has not loaded its roles.
 		time.Sleep(4 * time.Second)
-		if watches, probes := p.count("GET /pods"), p.count("GET /lease")+p.count("GET /livez"); watches > 50+130 || probes > 35 {
+		if watches, probes := p.count("GET /api/v1/pods"), p.count("GET /lease")+p.count("GET /livez"); watches > 50+130 || probes > 35 {
 			t.Errorf("%d watches and %d probes in 64s", watches, probes)
 		}
 		p.suffer(only(503, isForPods), 2*time.Second) // It has not loaded all resources.

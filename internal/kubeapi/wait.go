@@ -103,7 +103,7 @@ func (m *Monitor) await(ctx context.Context, w *waiter) bool {
 		}
 		w.needs = m.provableKind(w.needs)
 		probe, _ := m.probe()
-		waits = h.hasAnswered() && (probe != nil || h.isAway) && m.queue.add(w, h, now)
+		waits = h.hasAnswered && (probe != nil || h.isAway) && m.queue.add(w, h, now)
 	})
 	if !waits {
 		return triesAlone && backoff.Sleep(ctx, pace)

@@ -100,7 +100,7 @@ func inProcess(t *testing.T, d durations, test func(*testing.T, *process)) {
 			running.Go(func() { _ = p.election.Lead(ctx, func() { renewal.Reset(0) }) })
 			running.Go(func() { p.renewOn(ctx, renewal, d.retry) })
 		}
-		p.request(ctx, "GET https://api/version")
+		p.request(ctx, "GET https://api/api/v1/nodes")
 		time.Sleep(time.Second / 3)
 		test(t, p)
 	})
