@@ -31,6 +31,7 @@ type Server struct {
 	Path string // of a file that is its kubeconfig
 
 	dir       string
+	assets    string             // This folder has the binaries.
 	restarted []*process.Process // envtest does not know these processes.
 	releases  []func()
 }
@@ -42,9 +43,9 @@ func Start(dir string) (_ *Server, err error) {
 		dir:         dir,
 		Path:        filepath.Join(dir, "kubeconfig"),
 	}
-	assets := os.Getenv("KUBEBUILDER_ASSETS")
-	defer os.Setenv("KUBEBUILDER_ASSETS", assets) // guard changes it
-	release, err := guard(dir, assets)
+	s.assets = os.Getenv("KUBEBUILDER_ASSETS")
+	defer os.Setenv("KUBEBUILDER_ASSETS", s.assets) // guard changes it
+	release, err := guard(dir, s.assets)
 	if err != nil {
 		return nil, err
 	}

@@ -117,15 +117,24 @@ func (s *Server) kill(p program) error {
 
 // restart runs a program with the arguments of its last start, and waits until probe succeeds.
 func (s *Server) restart(p program, probe func() error) error {
-	args, err := os.ReadFile(p.argsFile(s.dir))
+	args, err := s.lastArgs(p)
 	if err != nil {
 		return err
 	}
-	child, err := process.Start(exec.Command(p.script(s.dir), strings.Split(strings.TrimSpace(string(args)), "\n")...))
+	child, err := process.Start(exec.Command(p.script(s.dir), args...))
 	if err != nil {
 		return err
 	}
 	s.restarted = append(s.restarted, child)
+	return awaitReady(p, child, probe)
+}
+
+func (s *Server) lastArgs(p program) ([]string, error) {
+	text, err := os.ReadFile(p.argsFile(s.dir))
+	return strings.Split(strings.TrimSpace(string(text)), "\n"), err
+}
+
+func awaitReady(p program, child *process.Process, probe func() error) (err error) {
 	for deadline := time.Now().Add(timeout); !child.ExitsWithin(50 * time.Millisecond); {
 		if err = probe(); err == nil {
 			return nil
@@ -134,7 +143,7 @@ func (s *Server) restart(p program, probe func() error) error {
 			return fmt.Errorf("%s is not ready after %v: %w", p, timeout, err)
 		}
 	}
-	return fmt.Errorf("%s has exited at its restart: %w", p, child.Err())
+	return fmt.Errorf("%s has exited at its start: %w", p, child.Err())
 }
 
 // callEtcd uses etcd's JSON gateway, which needs neither etcdctl nor a client library.
