@@ -16,6 +16,6 @@ status=0
 "$GO" -C "test/$suite" test -tags "$suite" -race -vet=off -count=1 -timeout 25m -parallel 6 -v "$@" . || status=$?
 if [ "$suite" = envtest ]; then
 	# Not with the race detector: it would slow the 130 processes whose times are judged. TestBadDays is for `make bad-days`.
-	"$GO" -C test/baddays test -tags envtest -vet=off -count=1 -timeout 10m -v -skip '^TestBadDays$' "$@" . || status=$?
+	"$GO" -C test/baddays test -tags envtest -vet=off -count=1 -timeout 20m -v -skip '^TestBadDays$' "$@" . || status=$?
 fi
 exit "$status"

@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
@@ -25,20 +23,6 @@ const (
 	electionName = "operator"
 )
 
-// setup is a column of the table.
-type setup struct {
-	name, title        string
-	hasRedis, hasLease bool
-}
-
-var (
-	leaseAlone = setup{name: "lease", title: "a Lease alone", hasLease: true}
-	redisAlone = setup{name: "redis", title: "Redis alone", hasRedis: true}
-	bothStores = setup{name: "both", title: "both", hasRedis: true, hasLease: true}
-
-	setups = []setup{leaseAlone, redisAlone, bothStores}
-)
-
 // cell is one election of two replicas. It shares only the API server with other cells.
 type cell struct {
 	pace
@@ -50,6 +34,7 @@ type cell struct {
 	api                  kubernetes.Interface
 	namespace, leaseName string
 	plane                *controlPlane // It is nil unless the row has an incident.
+	cronBinary           string
 	newObjects           int
 
 	redis, standby *redistest.Server // standby replicates redis, if the row needs that
@@ -60,7 +45,7 @@ type cell struct {
 
 // newCell returns a cell whose replicas have not started.
 func (run run) newCell(t *testing.T, r row, s setup, number int) *cell {
-	cluster, plane := run.cluster, run.planes[r.incident]
+	cluster, plane := run.server.Config, run.planes[r.incident]
 	if plane != nil {
 		cluster = plane.Config
 	}
@@ -68,10 +53,9 @@ func (run run) newCell(t *testing.T, r row, s setup, number int) *cell {
 	must.Succeed(t, err)
 	c := &cell{
 		pace: run.pace, t: t, row: r, setup: s, cluster: cluster, plane: plane, api: api,
-		namespace: fmt.Sprintf("%s-%s-%d", r.name, s.name, number), leaseName: electionName,
+		namespace: fmt.Sprintf("%s-%s-%d", r.name, s.name, number), leaseName: electionName, cronBinary: run.cronBinary,
 	}
-	_, err = api.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: c.namespace}}, metav1.CreateOptions{})
-	must.Succeed(t, err)
+	c.createNamespace(c.namespace)
 	c.create(oldObject)
 	if r.hasPeriodicObject {
 		c.create(periodicObject)

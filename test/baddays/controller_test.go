@@ -4,6 +4,7 @@ package baddays
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -25,41 +26,77 @@ const (
 
 // reconciler is an ordinary controller of ConfigMaps. It reads from the cache, writes without a timeout, and returns its errors.
 type reconciler struct {
-	client client.Client
-	pace   pace
+	client    client.Client
+	uncached  client.Reader // It is nil unless the variant has ReadsUncached.
+	namespace string
+	period    time.Duration
 
 	firstWrite sync.Once
 	hasWritten chan struct{} // The first completed write closes it.
 }
 
-func addController(mgr ctrl.Manager, p pace, v variant) (*reconciler, error) {
-	r := &reconciler{client: mgr.GetClient(), pace: p, hasWritten: make(chan struct{})}
+func (o *operator) newReconciler(mgr ctrl.Manager) *reconciler {
+	r := &reconciler{client: mgr.GetClient(), namespace: o.namespace, period: o.scale(requeuePeriod), hasWritten: make(chan struct{})}
+	if o.variant.ReadsUncached {
+		r.uncached = mgr.GetAPIReader()
+	}
+	return r
+}
+
+// addController adds the work of a manager's leader.
+func (o *operator) addController(mgr ctrl.Manager) error {
+	r, v := o.newReconciler(mgr), o.variant
 	options := controller.Options{EnableWarmup: &v.IsWarm}
 	if v.HasRateLimiter {
 		options.MaxConcurrentReconciles = limitedWorkers
 	}
 	// The predicate keeps the controller from reacting to its own writes.
-	return r, ctrl.NewControllerManagedBy(mgr).For(&corev1.ConfigMap{}).WithEventFilter(predicate.LabelChangedPredicate{}).
+	err := ctrl.NewControllerManagedBy(mgr).For(&corev1.ConfigMap{}).WithEventFilter(predicate.LabelChangedPredicate{}).
 		WithOptions(options).Complete(r)
+	return errors.Join(err, mgr.Add(term(o.busy, r.hasWritten)))
 }
 
 func (r *reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	var object corev1.ConfigMap
-	if err := r.client.Get(ctx, request.NamespacedName, &object); err != nil {
+	if err := r.read(ctx, request.NamespacedName, &object); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 	if object.Namespace == largeNamespace {
 		return ctrl.Result{}, nil
 	}
-	patch := fmt.Appendf(nil, `{"data": {"reconciled": %q}}`, time.Now().Format(time.RFC3339Nano))
-	if err := r.client.Patch(ctx, &object, client.RawPatch(types.MergePatchType, patch)); err != nil {
-		report(change{at: time.Now(), kind: failed, object: request.Name})
+	if object.Namespace != r.namespace { // So many writes would hide when the informers have seen their objects.
+		report(change{at: time.Now(), kind: reconciled, object: request.Name})
+		return ctrl.Result{}, nil
+	}
+	err := r.client.Patch(ctx, &object, client.RawPatch(types.MergePatchType, newPatch()))
+	reportWrite(request.Name, err)
+	if err != nil {
 		return ctrl.Result{}, err
 	}
-	report(change{at: time.Now(), kind: reconciled, object: request.Name})
 	r.firstWrite.Do(func() { close(r.hasWritten) })
 	if strings.HasPrefix(request.Name, periodicObject) {
-		return ctrl.Result{RequeueAfter: r.pace.scale(requeuePeriod)}, nil
+		return ctrl.Result{RequeueAfter: r.period}, nil
 	}
 	return ctrl.Result{}, nil
+}
+
+func (r *reconciler) read(ctx context.Context, key client.ObjectKey, object *corev1.ConfigMap) error {
+	if r.uncached == nil {
+		return r.client.Get(ctx, key, object)
+	}
+	report(change{at: time.Now(), kind: beganRead})
+	defer func() { report(change{at: time.Now(), kind: endedRead}) }()
+	return r.uncached.Get(ctx, key, object)
+}
+
+func newPatch() []byte {
+	return fmt.Appendf(nil, `{"data": {"reconciled": %q}}`, time.Now().Format(time.RFC3339Nano))
+}
+
+func reportWrite(object string, err error) {
+	kind := reconciled
+	if err != nil {
+		kind = failed
+	}
+	report(change{at: time.Now(), kind: kind, object: object})
 }

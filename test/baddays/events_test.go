@@ -27,6 +27,15 @@ func during(d time.Duration, faults ...fault) func(*cell) {
 	}
 }
 
+// blip begins a short fault just before the next write of the periodic object, so that the fault meets a write.
+func blip(d time.Duration, f fault) func(*cell) {
+	return func(c *cell) {
+		c.awaitReconcile(periodicObject, time.Now(), patience)
+		c.wait(requeuePeriod - 300*time.Millisecond)
+		during(d, f)(c)
+	}
+}
+
 func redisRestartsEmpty(c *cell) { c.redis.RestartEmpty() }
 
 func redisFailsOver(c *cell) {
@@ -50,6 +59,16 @@ func outageComesAndGoes(c *cell) {
 		during(15*time.Second, outage)(c)
 	}
 }
+
+// apiStallsFiveTimes leaves enough time between two stalls for a new leader.
+func apiStallsFiveTimes(c *cell) {
+	for range 5 {
+		during(6*time.Second, apiStalls)(c)
+		c.pass(15 * time.Second)
+	}
+}
+
+func leadersNodeIsLost(c *cell) { c.leader().loseNode() }
 
 func redisRestartsAfter503s(gap time.Duration) func(*cell) {
 	return func(c *cell) {

@@ -43,12 +43,33 @@ func leaderLosesRedis(c *cell) func() {
 
 func leaderLosesAPI(c *cell) func() {
 	r := c.leader()
+	r.loseAPI()
+	return r.regainAPI
+}
+
+func apiStalls(c *cell) func() {
+	return c.forBoth(func(r *replica) func() {
+		r.loseAPI()
+		return r.regainAPI
+	})
+}
+
+func (r *replica) loseAPI() {
 	r.toAPI.Hold(redistest.Both)
 	r.note(lostAPI)
-	return func() {
-		r.toAPI.Release(redistest.Both)
-		r.note(regainedAPI)
-	}
+}
+
+func (r *replica) regainAPI() {
+	r.toAPI.Release(redistest.Both)
+	r.note(regainedAPI)
+}
+
+// loseNode ends the process for good. Neither store sees its connections close.
+func (r *replica) loseNode() {
+	r.toAPI.Drop(redistest.Both)
+	r.toRedis.Drop(redistest.Both)
+	r.hasNoNode.Store(true)
+	r.signal(syscall.SIGKILL)
 }
 
 func redisIsSlow(by time.Duration) fault {
@@ -82,6 +103,10 @@ func leadersRequestsTake(d time.Duration) fault {
 
 func everyFifthLeaseRequestFails(c *cell) func() {
 	return c.forBoth(func(r *replica) func() { return r.gateway.failLeaseRequests(5) })
+}
+
+func requestsAreThrottled(c *cell) func() {
+	return c.forBoth(func(r *replica) func() { return r.gateway.throttle() })
 }
 
 func openConnectionsHang(c *cell) func() {

@@ -13,6 +13,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -37,7 +38,8 @@ type gateway struct {
 	token         string // Any other token gets a 401.
 	delay         time.Duration
 	secretsDelay  time.Duration
-	hasNoServer   bool      // Every request gets a 503.
+	hasNoServer   bool // Every request gets a 503.
+	isThrottling  bool
 	brokenAt      time.Time // Connections from before this time get a 500.
 	failEvery     int       // 0 for none
 	leaseRequests int
@@ -48,7 +50,7 @@ type gateway struct {
 // openedKey is the key of the time at which a request's connection was opened.
 type openedKey struct{}
 
-func newGateway(t *testing.T, cluster *rest.Config) *gateway {
+func newGateway(t *testing.T, cluster *rest.Config, namespace string) *gateway {
 	target, err := url.Parse(cluster.Host)
 	must.Succeed(t, err)
 	transport, err := rest.TransportFor(cluster)
@@ -58,6 +60,10 @@ func newGateway(t *testing.T, cluster *rest.Config) *gateway {
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(target)
 			r.Out.Header.Del("Authorization") // The gateway has its own credentials.
+			// examples/cron watches all namespaces, and would run the Tasks of other cells.
+			if r.In.URL.Path == cronGroup+"/tasks" {
+				r.Out.URL.Path = tasksPath(namespace)
+			}
 		},
 		Transport: transport,
 		ErrorLog:  silent,
@@ -100,6 +106,9 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !sleep(r.Context(), delay) {
 		return // as in the queue of a busy server: a request that its client has given up is not executed
 	}
+	if status == http.StatusTooManyRequests {
+		w.Header().Set("Retry-After", "1")
+	}
 	if status != 0 {
 		http.Error(w, "the gateway fails this request", status)
 		return
@@ -126,6 +135,8 @@ func (g *gateway) faultsOf(r *http.Request) (hangsUntil <-chan struct{}, delay t
 	switch {
 	case g.hasNoServer:
 		status = http.StatusServiceUnavailable
+	case g.isThrottling && !slices.Contains([]string{"/livez", "/readyz", "/healthz"}, r.URL.Path):
+		status = http.StatusTooManyRequests
 	case opened.Before(g.brokenAt):
 		status = http.StatusInternalServerError
 	case r.Header.Get("Authorization") != "Bearer "+g.token:
@@ -145,6 +156,12 @@ func (g *gateway) delaySecrets(d time.Duration) { g.set(func() { g.secretsDelay 
 func (g *gateway) loseServer() (end func()) {
 	g.set(func() { g.hasNoServer = true })
 	return func() { g.set(func() { g.hasNoServer = false }) }
+}
+
+// throttle answers with a 429. Like priority and fairness, it exempts probes and leaves open watches alone.
+func (g *gateway) throttle() (end func()) {
+	g.set(func() { g.isThrottling = true })
+	return func() { g.set(func() { g.isThrottling = false }) }
 }
 
 // failOpenConnections answers with a 500 on the connections that are open now. New ones work.

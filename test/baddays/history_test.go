@@ -53,12 +53,17 @@ func (h *history) count(kind changeKind, from, to time.Time) (n int) {
 	return n
 }
 
-// soleLeader returns the replica that leads now. It returns false if none does, or both.
-func (h *history) soleLeader() (replica int, found bool) {
+func (h *history) state() state {
 	var s state
 	for _, c := range h.all() {
 		s.apply(c)
 	}
+	return s
+}
+
+// soleLeader returns the replica that leads now. It returns false if none does, or both.
+func (h *history) soleLeader() (replica int, found bool) {
+	s := h.state()
 	if s[1].leads {
 		return 1, !s[0].leads
 	}
@@ -73,7 +78,7 @@ func (h *history) String() string {
 		if c.kind == began {
 			clear(previous)
 		}
-		if c.kind == sent || c.object != "" && previous[c.object] == c.kind {
+		if c.kind == sent || c.kind == watched || c.object != "" && previous[c.object] == c.kind {
 			continue
 		}
 		previous[c.object] = c.kind

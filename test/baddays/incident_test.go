@@ -11,15 +11,20 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/apiserver"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
+	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
 // incident happens to kube-apiserver or etcd itself. All rows with the same incident share one control plane.
 type incident struct {
 	happen func(*controlPlane) error // It returns when the incident is over.
+
+	// An incident with addPeers meets those peers of the shared server. Any other incident has its own server and etcd.
+	addPeers func(*testing.T, *controlPlane)
 }
 
 // All incidents begin together. They end at different times, because a server that starts needs the CPU.
@@ -27,12 +32,12 @@ var (
 	killedFor20s = killedFor(20 * time.Second)
 	killedFor45s = killedFor(45 * time.Second)
 	killedFor90s = killedFor(90 * time.Second)
-	etcdIsFull   = &incident{(*controlPlane).fillEtcd}
-	etcdRestored = &incident{(*controlPlane).restoreEtcd}
+	etcdIsFull   = &incident{happen: (*controlPlane).fillEtcd}
+	etcdRestored = &incident{happen: (*controlPlane).restoreEtcd}
 )
 
 func killedFor(d time.Duration) *incident {
-	return &incident{func(p *controlPlane) error {
+	return &incident{happen: func(p *controlPlane) error {
 		if err := p.Kill(); err != nil {
 			return err
 		}
@@ -52,7 +57,7 @@ func (p *controlPlane) fillEtcd() error {
 }
 
 func (p *controlPlane) restoreEtcd() error {
-	if err := p.Snapshot(p.snapshotDir); err != nil {
+	if err := p.Snapshot(p.dir); err != nil {
 		return err
 	}
 	// The restored etcd must not catch up with the informers while the row lasts.
@@ -64,30 +69,37 @@ func (p *controlPlane) restoreEtcd() error {
 		return err
 	}
 	p.pass(15 * time.Second)
-	if err := p.Restore(p.snapshotDir); err != nil {
+	if err := p.Restore(p.dir); err != nil {
 		return err
 	}
 	return p.Restart()
 }
 
-// controlPlane is the kube-apiserver and etcd of one incident. Operators reach it without a proxy.
+// controlPlane is the kube-apiserver and etcd of one incident. Operators reach it without a gateway.
 type controlPlane struct {
 	*apiserver.Server
 	pace
-	kubeconfig  string
-	snapshotDir string
+	kubeconfig string
+	dir        string // It is for a snapshot or a certificate.
 
+	peers            []*apiserver.Peer
+	balancer, toEtcd *redistest.Proxy // Only a control plane with peers has them.
+
+	begun     chan struct{}
 	over      chan struct{} // It is closed when the fields below are set.
 	from, end time.Time
 	err       error
 }
 
 // newControlPlane gives the operators their rights by RBAC. Unlike system:masters, they can then be refused by a server that starts.
-func newControlPlane(t *testing.T, pace pace) *controlPlane {
+func (run run) newControlPlane(t *testing.T, i *incident) *controlPlane {
 	const name = "operator"
 	p := &controlPlane{
-		Server: apiserver.StartFor(t), pace: pace, over: make(chan struct{}),
-		kubeconfig: filepath.Join(t.TempDir(), "kubeconfig"), snapshotDir: t.TempDir(),
+		Server: run.server, pace: run.pace, begun: make(chan struct{}), over: make(chan struct{}),
+		kubeconfig: filepath.Join(t.TempDir(), "kubeconfig"), dir: t.TempDir(),
+	}
+	if i.addPeers == nil {
+		p.Server = apiserver.StartFor(t)
 	}
 	user, err := p.AddUser(envtest.User{Name: name}, nil)
 	must.Succeed(t, err)
@@ -101,24 +113,52 @@ func newControlPlane(t *testing.T, pace pace) *controlPlane {
 		Subjects:   []rbacv1.Subject{{Kind: rbacv1.UserKind, Name: name}},
 		RoleRef:    rbacv1.RoleRef{Kind: "ClusterRole", Name: "cluster-admin"},
 	}, metav1.CreateOptions{})
-	must.Succeed(t, err)
+	must.Succeed(t, client.IgnoreAlreadyExists(err))
+	if i.addPeers != nil {
+		p.balancer, p.kubeconfig = p.Proxy(t, p.kubeconfig)
+		i.addPeers(t, p)
+	}
 	return p
+}
+
+// stop ends the incident's own kube-apiservers, because the next stage needs the CPU.
+func (p *controlPlane) stop() {
+	for _, peer := range p.peers {
+		peer.Kill()
+	}
+	if len(p.peers) == 0 {
+		_ = p.Kill() // A failed incident may have left nothing to kill.
+	}
 }
 
 func (p *controlPlane) suffer(i *incident) {
 	defer close(p.over)
 	p.from = time.Now()
+	close(p.begun)
 	p.err = i.happen(p)
 	p.end = time.Now()
 }
 
+func (p *controlPlane) isOverFor(d time.Duration) bool {
+	select {
+	case <-p.over:
+		return time.Since(p.end) >= d
+	default:
+		return false
+	}
+}
+
+func (c *cell) awaitSignal(what string, signal <-chan struct{}) {
+	select {
+	case <-signal:
+	case <-time.After(2 * patience):
+		c.t.Fatalf("%s does not come within %v", what, 2*patience)
+	}
+}
+
 // awaitIncident waits until the row's incident is over.
 func (c *cell) awaitIncident() (from, end time.Time) {
-	select {
-	case <-c.plane.over:
-	case <-time.After(2 * patience):
-		c.t.Fatal("the incident does not end")
-	}
+	c.awaitSignal("the end of the incident", c.plane.over)
 	must.Succeed(c.t, c.plane.err)
 	c.t.Logf("the incident lasted from %s to %s", c.plane.from.Format(clockFormat), c.plane.end.Format(clockFormat))
 	return c.plane.from, c.plane.end

@@ -4,7 +4,6 @@ package baddays
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -18,31 +17,44 @@ const (
 	// backoffSlack is added to the wait of an object. An informer whose watch has expired pauses for up to 1.6 s at any pace.
 	backoffSlack = 3 * time.Second
 
+	// manyWrites is added to the wait of a day's objects, which are created and reconciled one by one.
+	manyWrites = 2 * time.Second
+
 	// atOnce is for a median. With short durations, a young follower that polls needs at least 400 ms.
 	atOnce = 300 * time.Millisecond
 )
 
-// limit says what a row may cost with both stores. The zero value is for a row that costs a Lease nothing.
+// limit says what a row may cost in each set-up that it binds. The zero value is for a row that costs a Lease nothing.
 type limit struct {
 	// lease is the usual time without work with a Lease alone. One run of the control can be shorter by two polls of up to 4.4 s
 	// each, so the longer of the two times counts. A margin for that luck would hide a wait of a whole LeaseDuration.
 	lease time.Duration
 
-	price           time.Duration // instead of lease, in a row that we are known to lose
-	isAtOnce        bool          // the follower must not wait for a poll
-	hasNoExit       bool          // even if the control has one
-	bindsRedisAlone bool          // as well
-	mustExit        bool          // Exactly one process exits.
+	price             time.Duration // instead of lease, in a row that we are known to lose
+	isAtOnce          bool          // the follower must not wait for a poll
+	hasNoExit         bool          // even if the control has one
+	bindsRedisAlone   bool          // as well
+	mustExit          bool          // Exactly one process exits.
+	redisAloneMayExit bool          // Its leader may exit once, whatever the control does.
 
 	// These bounds do not depend on the control.
 	noWork        time.Duration
 	newObject     time.Duration
 	failingObject time.Duration // No pace shortens it, because the back-off of a work queue decides it.
 	requests      int
+	took          time.Duration
+	moreForShards time.Duration // It is added to newObject.
+	fixed         time.Duration // It is added to noWork and newObject, for the times that no pace shortens.
+}
+
+// isJudged reports whether the short form runs a cell. The control runs too.
+func (r row) isJudged(s setup) bool {
+	return !s.hasShortLease && (s != redisAlone || r.stage == traps || r.limit.bindsRedisAlone)
 }
 
 // allows returns the highest cost that is right, beside what the control has cost.
-func (l limit) allows(p pace, control cost) cost {
+func (r row) allows(s setup, control cost) cost {
+	l, p := r.limit, shortPace.in(r.stage)
 	most := cost{noWork: max(control.noWork, p.scale(l.lease), p.scale(l.price)) + p.scale(margin) + busyMachine, exits: control.exits}
 	if l.isAtOnce {
 		most.noWork = atOnce
@@ -50,16 +62,24 @@ func (l limit) allows(p pace, control cost) cost {
 	if l.hasNoExit {
 		most.exits = 0
 	}
-	if l.mustExit {
+	if l.mustExit || l.redisAloneMayExit && !s.hasLease {
 		most.exits = 1
 	}
 	if l.noWork > 0 {
-		most.noWork = p.scale(l.noWork) + busyMachine
+		most.noWork = p.scale(l.noWork) + l.fixed + busyMachine
 	}
-	most.newObject, most.failingObject, most.requests = p.scale(l.newObject)+backoffSlack, p.scale(longestRecovery), l.requests
+	most.newObject, most.failingObject, most.requests = p.scale(l.newObject)+l.fixed+backoffSlack, p.scale(longestRecovery), l.requests
 	if l.failingObject > 0 {
 		most.failingObject = l.failingObject + backoffSlack
 	}
+	if r.stage == days {
+		most.newObject += manyWrites
+	}
+	if s.way.hasShards() {
+		most.newObject += p.scale(l.moreForShards)
+	}
+	most.took, most.suspension = p.scale(l.took)+backoffSlack, most.newObject
+	most.writes = control.writes - 2 // This is a lower bound. A write at either end of the fault may or may not count.
 	return most
 }
 
@@ -86,6 +106,18 @@ func (c cost) excess(most cost) (problems []string) {
 	if c.failingObject > most.failingObject {
 		problems = append(problems, fmt.Sprintf("the failing object: %s, want at most %v", formatDuration(c.failingObject), most.failingObject))
 	}
+	if c.took > most.took {
+		problems = append(problems, fmt.Sprintf("the row's figure: %s, want at most %v", formatDuration(c.took), most.took))
+	}
+	if c.suspension > most.suspension {
+		problems = append(problems, fmt.Sprintf("the suspension: %s, want at most %v", formatDuration(c.suspension), most.suspension))
+	}
+	if c.blindTicks > 0 {
+		problems = append(problems, fmt.Sprintf("%d ticks on a replica that is cut off", c.blindTicks))
+	}
+	if c.writes < most.writes {
+		problems = append(problems, fmt.Sprintf("%d writes, want at least %d", c.writes, most.writes))
+	}
 	if c.interruptions > 0 {
 		problems = append(problems, fmt.Sprintf("%d failed writes and broken watches", c.interruptions))
 	}
@@ -97,22 +129,19 @@ func (c cost) excess(most cost) (problems []string) {
 
 // The control is not judged. client-go tries to release a lost Lease before it stops the work, so it can have two leaders itself.
 func TestABadDayCostsNoMoreThanWithALease(t *testing.T) {
-	hasNoLimit := func(r row) bool { return r.limit == nil }
-	results := selectRows(t, slices.DeleteFunc(slices.Clone(rows), hasNoLimit))
-	run := run{cluster: apiserver.StartFor(t).Config, pace: shortPace, wants: func(r row, s setup) bool {
-		return s.hasLease || r.limit.bindsRedisAlone
-	}}
+	results := selectRows(t, func(r row) bool { return r.limit != nil })
+	run := run{server: apiserver.StartFor(t), pace: shortPace, wants: row.isJudged}
 	run.measure(t, results)
-	t.Log("\n" + tables(results))
+	t.Log("\n" + formatTables(results))
 
 	for _, r := range results {
 		control, hasControl := r.outcome(leaseAlone)
-		for _, s := range []setup{redisAlone, bothStores} {
+		for _, s := range r.table.setups {
 			ours, isMeasured := r.outcome(s)
-			if !hasControl || !isMeasured { // a cell that could not be measured has failed the test already
+			if s == leaseAlone || !hasControl || !isMeasured { // a cell that could not be measured has failed the test already
 				continue
 			}
-			problems := ours.excess(r.limit.allows(shortPace, control.cost))
+			problems := ours.excess(r.allows(s, control.cost))
 			if r.limit.mustExit && ours.exits == 0 {
 				problems = append(problems, "no exit, want one")
 			}

@@ -15,42 +15,48 @@ import (
 
 var (
 	rowPattern    = flag.String("rows", "", "measure only the rows whose names match this `regexp`")
+	onlySetup     = flag.String("setup", "", "measure only the set-up with this `name`, such as both-4s or cron")
 	longestOutage = flag.Duration("outage", 0, "shorten each outage, and the time after it, to this")
 	logDir        = flag.String("logs", "", "keep the logs of the operators in this `folder`")
-	pageFile      = flag.String("page", "", "rewrite the table in this `file`, unless -rows or -outage is set")
+	pageFile      = flag.String("page", "", "rewrite the tables in this `file`, unless -rows, -setup or -outage is set")
 )
 
 func TestMain(m *testing.M) {
 	if os.Getenv(operatorVariable) == "" {
 		os.Exit(m.Run())
 	}
-	if err := runOperator(os.Args[1:]); err != nil {
+	if err := runOperator(way(os.Getenv(operatorVariable)), os.Args[1:]); err != nil {
 		fmt.Fprintln(os.Stderr, "exiting:", err)
 		os.Exit(1)
 	}
 }
 
 func TestBadDays(t *testing.T) {
-	results := selectRows(t, rows)
+	results := selectRows(t, func(row) bool { return true })
 	server := apiserver.StartFor(t)
 	loadBefore := loadAverage()
-	run{cluster: server.Config, pace: defaultPace, wants: row.hasCell}.measure(t, results)
+	run{server: server, pace: defaultPace, wants: row.hasCell}.measure(t, results)
 
-	text := tables(results) + "\n" + describeMachine(t, server, loadBefore)
+	text := formatTables(results) + "\n" + describeMachine(t, server, loadBefore)
 	fmt.Print("\n", text, "\n")
-	if *pageFile != "" && *longestOutage == 0 && isComplete(results) && !t.Failed() {
+	if *pageFile != "" && *longestOutage == 0 && *rowPattern == "" && isComplete(results) && !t.Failed() {
 		must.Succeed(t, rewrite(*pageFile, text))
 	}
 }
 
-func selectRows(t *testing.T, from []row) (results []*result) {
+func selectRows(t *testing.T, wants func(row) bool) (results []*result) {
 	pattern, err := regexp.Compile(*rowPattern)
 	must.Succeed(t, err)
 	var names []string
-	for _, r := range from {
-		names = append(names, r.name)
-		if pattern.MatchString(r.name) {
-			results = append(results, newResult(r))
+	for _, table := range tables {
+		for _, r := range table.rows {
+			if !wants(r) {
+				continue
+			}
+			names = append(names, r.name)
+			if pattern.MatchString(r.name) {
+				results = append(results, &result{row: r, table: table, outcomes: make(map[setup][]outcome)})
+			}
 		}
 	}
 	if len(results) == 0 {

@@ -3,6 +3,7 @@
 package baddays
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -10,9 +11,8 @@ import (
 	"sync"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/rest"
 	"k8s.io/klog/v2"
-	"k8s.io/utils/ptr"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/healthz"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
@@ -22,65 +22,90 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/redlockctrl"
+	"github.com/ndyakov/go-redlock/redlockelect"
 )
 
 const (
-	operatorVariable = "BAD_DAYS_OPERATOR" // makes the test binary run the operator
+	operatorVariable = "BAD_DAYS_OPERATOR" // It names a way, and makes the test binary run the operator.
 	reportFormat     = "%d %q %d %q\n"     // A line of its output has Unix nanoseconds, a changeKind, an epoch and an object.
 )
 
-// runOperator is the program that is measured. Only its flags differ between the set-ups.
-func runOperator(args []string) error {
-	flags := flag.NewFlagSet("operator", flag.ExitOnError)
-	namespace := flags.String("namespace", "", "of the election")
-	leaseName := flags.String("lease-name", "", "the LeaderElectionID")
-	probeAddr := flags.String("probe-address", "", "serves /readyz")
-	mounts := flags.String("mounts", "", "replaces /proc/self/mountinfo, which gives the proof of death")
-	var v variant
-	flags.Var(&v, "variant", "how the operator differs from the usual one")
-	var p pace
-	flags.DurationVar(&p.leaseDuration, "lease-duration", leaseDuration, "the other durations keep their proportions")
-	busy := flags.Int("busy", 0, "goroutines of a leader that compute without a pause")
-	var leader redlockctrl.Config
-	leader.BindFlags(flags)
-	if err := flags.Parse(args); err != nil {
+// operator is the program that is measured. Only its way and its flags differ between the set-ups.
+type operator struct {
+	pace
+	namespace, leaseName   string
+	probeAddr, metricsAddr string
+	mounts                 string
+	variant                variant
+	busy                   int
+
+	cluster *rest.Config
+	leader  redlockctrl.Config
+	elector redlockelect.Elector
+}
+
+func runOperator(w way, args []string) error {
+	var o operator
+	if err := o.parse(w, args); err != nil {
 		return err
 	}
 	ctrl.SetLogger(klog.Background())
 	ctx := ctrl.SetupSignalHandler()
-	candidate.MountInfo = func(*redlock.Manager) string { return *mounts }
-	cluster := ctrl.GetConfigOrDie()
-	v.configure(cluster, p)
+	candidate.MountInfo = func(*redlock.Manager) string { return o.mounts }
+	o.cluster = ctrl.GetConfigOrDie()
+	o.variant.configure(o.cluster, o.pace)
+	if w.hasRedlockelect() {
+		return o.runElector(ctx, w)
+	}
 
-	mgr, err := leader.NewManager(cluster, ctrl.Options{
-		Cache:                         v.cacheOptions(*namespace),
-		Metrics:                       metricsserver.Options{BindAddress: "0"},
-		LeaderElection:                true,
-		LeaderElectionID:              *leaseName,
-		LeaderElectionNamespace:       *namespace,
-		LeaderElectionReleaseOnCancel: true,
-		LeaseDuration:                 &p.leaseDuration,
-		RenewDeadline:                 ptr.To(p.scale(renewDeadline)),
-		RetryPeriod:                   ptr.To(p.scale(retryPeriod)),
-		HealthProbeBindAddress:        *probeAddr,
-	})
+	mgr, err := o.newManager(w)
 	if err != nil {
 		return err
 	}
-	controller, err := addController(mgr, p, v)
-	if err != nil {
-		return err
-	}
-	if v.CachesSecrets {
-		if _, err := mgr.GetCache().GetInformer(ctx, &corev1.Secret{}); err != nil {
-			return err
-		}
-	}
-	if err := errors.Join(mgr.Add(term(*busy, controller.hasWritten)), mgr.AddReadyzCheck("ping", healthz.Ping)); err != nil {
+	if err := errors.Join(o.variant.extend(ctx, mgr, o.namespace), mgr.AddReadyzCheck("ping", healthz.Ping)); err != nil {
 		return err
 	}
 	report(change{at: time.Now(), kind: started})
 	return mgr.Start(ctx)
+}
+
+func (o *operator) parse(w way, args []string) error {
+	flags := flag.NewFlagSet("operator", flag.ExitOnError)
+	flags.StringVar(&o.namespace, "namespace", "", "of the election")
+	flags.StringVar(&o.leaseName, "lease-name", "", "the LeaderElectionID")
+	flags.StringVar(&o.probeAddr, "probe-address", "", "serves /readyz")
+	flags.StringVar(&o.metricsAddr, "metrics-address", "0", "serves /metrics")
+	flags.StringVar(&o.mounts, "mounts", "", "replaces /proc/self/mountinfo, which gives the proof of death")
+	flags.Var(&o.variant, "variant", "how the operator differs from the usual one")
+	flags.DurationVar(&o.leaseDuration, "lease-duration", leaseDuration, "the other durations keep their proportions")
+	flags.IntVar(&o.busy, "busy", 0, "goroutines of a leader that compute without a pause")
+	if w.hasRedlockelect() {
+		o.elector.BindFlags(flags)
+	} else {
+		o.leader.BindFlags(flags)
+	}
+	return flags.Parse(args)
+}
+
+func (o *operator) durations() durations {
+	return cmp.Or(o.variant.Durations, durations{o.leaseDuration, o.scale(renewDeadline), o.scale(retryPeriod)})
+}
+
+// options are for a manager without an election.
+func (o *operator) options() ctrl.Options {
+	return ctrl.Options{
+		Cache:                  o.variant.cacheOptions(o.namespace),
+		Metrics:                metricsserver.Options{BindAddress: o.metricsAddr},
+		HealthProbeBindAddress: o.probeAddr,
+	}
+}
+
+func (o *operator) electedOptions() ctrl.Options {
+	options, d := o.options(), o.durations()
+	options.LeaderElection, options.LeaderElectionReleaseOnCancel = true, true
+	options.LeaderElectionNamespace, options.LeaderElectionID = o.namespace, o.leaseName
+	options.LeaseDuration, options.RenewDeadline, options.RetryPeriod = &d.Lease, &d.Renew, &d.Retry
+	return options
 }
 
 // term returns a Runnable that reports when this replica leads. Its busy goroutines start after the controller's first write.

@@ -15,6 +15,12 @@ const (
 	maxAPIOutage  = 8 * leaseDuration
 )
 
+// The times of package apiwait do not follow the durations of an election, so no pace shortens them.
+const (
+	noticeTime    = 4500 * time.Millisecond // Check fails this long after a silent cut, at the latest.
+	reconnectTime = 12 * time.Second        // A probe is sent within 2 s, and its connection is closed after 10 s without an answer.
+)
+
 const settleTime = 5 * time.Second // in which a new follower reads the leader twice
 
 // pace says how fast the rows run. The durations of the election, the faults and the kubelet all keep their proportions.
@@ -29,6 +35,14 @@ var (
 	shortPace   = pace{leaseDuration: 6 * time.Second, handovers: 5, copies: 1}
 )
 
+// in returns the pace of a stage. The traps are set for the fixed times of apiwait and kube-apiserver, so they are never shortened.
+func (p pace) in(s stage) pace {
+	if s == traps {
+		return defaultPace
+	}
+	return p
+}
+
 // scale returns what d is at this pace.
 func (p pace) scale(d time.Duration) time.Duration {
 	return d * (p.leaseDuration / time.Second) / (leaseDuration / time.Second)
@@ -40,10 +54,14 @@ func (p pace) wait(d time.Duration) { time.Sleep(p.scale(d)) }
 func (p pace) pass(d time.Duration) { p.passSince(time.Now(), d) }
 
 func (p pace) passSince(from time.Time, d time.Duration) {
+	time.Sleep(time.Until(from.Add(p.outage(d))))
+}
+
+func (p pace) outage(d time.Duration) time.Duration {
 	if *longestOutage > 0 {
 		d = min(d, *longestOutage)
 	}
-	time.Sleep(time.Until(from.Add(p.scale(d))))
+	return p.scale(d)
 }
 
 // settle gives the follower time. The random part keeps events from always meeting the same moment between two renewals.

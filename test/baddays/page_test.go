@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,21 +22,23 @@ const beginMark, endMark = "<!-- bad-days: begin -->", "<!-- bad-days: end -->"
 
 func isComplete(results []*result) bool {
 	for _, r := range results {
-		for _, s := range setups {
+		for _, s := range r.table.setups {
 			if _, isMeasured := r.outcome(s); r.hasCell(s) && !isMeasured {
 				return false
 			}
 		}
 	}
-	return len(results) == len(rows)
+	return true
 }
 
 // describe gives the times of a cell, and whatever else has gone wrong.
-func (r row) describe(o outcome) string {
+func (r *result) describe(o outcome) string {
 	switch {
 	case r.answer != nil:
 		return o.answer
-	case !r.isRecovery():
+	case o.took > 0:
+		return formatDuration(o.took) + o.details()
+	case r.table.showsNoWork:
 		return formatDuration(o.noWork) + o.details()
 	case r.hasPeriodicObject:
 		return formatDuration(o.newObject) + " / " + formatDuration(o.failingObject) + o.details()
@@ -79,34 +80,6 @@ func formatDuration(d time.Duration) string {
 		return fmt.Sprintf("%.1f s", d.Seconds())
 	}
 	return fmt.Sprintf("%.0f s", d.Seconds())
-}
-
-const recoveryCaption = `The next table gives the **time until a new object is reconciled**. A second time is for an object whose Reconcile was failing.
-Times count from the end of the outage, or from the start of a fault that has no end. "Not seen" means not within 90 s.
-`
-
-func tables(results []*result) string {
-	first := slices.IndexFunc(results, (*result).isRecovery)
-	if first < 0 {
-		return table(results)
-	}
-	return table(results[:first]) + "\n" + recoveryCaption + "\n" + table(results[first:])
-}
-
-func table(results []*result) string {
-	text := "| event |"
-	for _, s := range setups {
-		text += " " + s.title + " |"
-	}
-	text += "\n|" + strings.Repeat(" --- |", 1+len(setups)) + "\n"
-	for _, r := range results {
-		text += "| " + r.title + " |"
-		for _, s := range setups {
-			text += " " + r.cellText(s) + " |"
-		}
-		text += "\n"
-	}
-	return text
 }
 
 func (r *result) cellText(s setup) string {

@@ -7,7 +7,7 @@ import "time"
 // worksAtOnce is the limit for a leader that outlives an outage.
 var worksAtOnce = &limit{newObject: 2 * time.Second, failingObject: 7 * time.Second, hasNoExit: true}
 
-// recoveryRows are the second table. They give the time until an object is reconciled.
+// recoveryRows give the time until an object is reconciled.
 var recoveryRows = []row{
 	// The control plane itself fails. Times count from its return.
 	{
@@ -89,7 +89,7 @@ var recoveryRows = []row{
 	},
 	{
 		name: "connections-500", title: "from now on open connections get 500, and new ones would work; one replica", prepare: oneReplica,
-		measure: recoveryDespite(openConnectionsFail), limit: &limit{newObject: 15 * time.Second, hasNoExit: true},
+		measure: recoveryDespite(openConnectionsFail), limit: &limit{newObject: 3 * time.Second, fixed: reconnectTime, hasNoExit: true},
 	},
 	{
 		name: "crash-slow-cache", title: "the leader crashes in a Pod; its new process needs 12 s for a cache; the follower is warm",

@@ -30,14 +30,16 @@ const cpuQuota, cpuPeriod = 20 * time.Millisecond, 100 * time.Millisecond
 
 // replica is a Pod: the operator's process, its own ways to both stores, and the kubelet that restarts it.
 type replica struct {
-	cell       *cell
-	index      int
-	setup      setup
-	probeAddr  string
-	kubeconfig string
-	log        *os.File
-	pid        atomic.Int64
-	instances  atomic.Int32 // It counts the processes that have run in this Pod.
+	cell        *cell
+	index       int
+	setup       setup
+	probeAddr   string
+	metricsAddr string
+	kubeconfig  string
+	log         *os.File
+	pid         atomic.Int64
+	instances   atomic.Int32 // It counts the processes that have run in this Pod.
+	hasNoNode   atomic.Bool  // No kubelet restarts the process.
 
 	toAPI, toRedis *redistest.Proxy
 	gateway        *gateway // It is behind toAPI. Both are nil in a row with an incident.
@@ -52,7 +54,7 @@ func (c *cell) newReplica(index int) *replica {
 	if c.plane != nil {
 		r.kubeconfig = c.plane.kubeconfig
 	} else {
-		r.gateway = newGateway(t, c.cluster)
+		r.gateway = newGateway(t, c.cluster, c.namespace)
 		r.toAPI = redistest.NewProxy(t, r.gateway.server.Listener.Addr().String())
 		r.kubeconfig = filepath.Join(t.TempDir(), "kubeconfig")
 		r.issueToken()
@@ -60,20 +62,38 @@ func (c *cell) newReplica(index int) *replica {
 	r.redisAddress = newAddress(t, c.redis)
 	r.toRedis = redistest.NewProxy(t, r.redisAddress.listener.Addr().String())
 
-	probeAddr, release, err := port.Reserve()
-	must.Succeed(t, err)
-	t.Cleanup(release)
-	r.probeAddr = probeAddr
+	r.probeAddr = c.reserveAddr()
+	if c.row.variant.HasCollector {
+		r.metricsAddr = c.reserveAddr()
+	}
 
+	var err error
 	r.log, err = os.Create(filepath.Join(cmp.Or(*logDir, t.TempDir()), fmt.Sprintf("%s-%s-%d.log", c.namespace, c.leaseName, index)))
 	must.Succeed(t, err)
 	t.Cleanup(func() { _ = r.log.Close() })
 	return r
 }
 
+func (c *cell) reserveAddr() string {
+	addr, release, err := port.Reserve()
+	must.Succeed(c.t, err)
+	c.t.Cleanup(release)
+	return addr
+}
+
 // issueToken puts a new token into the kubeconfig, and revokes the previous one.
 func (r *replica) issueToken() {
 	must.Succeed(r.cell.t, r.gateway.issueKubeconfig(r.kubeconfig, r.toAPI.Addr()))
+}
+
+func (r *replica) command() *exec.Cmd {
+	if r.setup.way == asCron {
+		return r.cronCommand()
+	}
+	cmd := exec.Command(os.Args[0], append(r.args(), r.redisArgs()...)...)
+	cmd.Env = []string{operatorVariable + "=" + string(r.setup.way), "KUBECONFIG=" + r.kubeconfig}
+	cmd.Stdout, cmd.Stderr = process.Lines(r.read), r.log
+	return cmd
 }
 
 func (r *replica) args() []string {
@@ -82,14 +102,8 @@ func (r *replica) args() []string {
 		"--namespace=" + c.namespace, "--lease-name=" + c.leaseName, "--lease-duration=" + c.leaseDuration.String(),
 		"--probe-address=" + r.probeAddr, "--variant=" + c.row.variant.String(),
 	}
-	if r.setup.hasRedis {
-		args = append(args, "--leader-elect-redis="+r.toRedis.Addr(), "--leader-elect-redis-name="+electionName)
-	}
-	if r.setup.hasRedis && r.setup.hasLease {
-		args = append(args, "--leader-elect-redis-or-lease")
-	}
-	if r.setup.hasRedis && c.row.addressTTL > 0 {
-		args = append(args, "--leader-elect-redis-address-ttl="+c.scale(c.row.addressTTL).String())
+	if r.metricsAddr != "" {
+		args = append(args, "--metrics-address="+r.metricsAddr)
 	}
 	if c.row.hasCPULimit {
 		args = append(args, "--busy=20")
@@ -97,7 +111,28 @@ func (r *replica) args() []string {
 	if c.row.isInPod {
 		args = append(args, "--mounts="+kubelet.MountInfo(1+r.index, int(r.instances.Load())))
 	}
-	if c.plane != nil && r.setup == bothStores { // No pace shortens the start of kube-apiserver.
+	return args
+}
+
+func (r *replica) redisArgs() []string {
+	c, s := r.cell, r.setup
+	if !s.hasRedis {
+		return nil
+	}
+	args := []string{"--leader-elect-redis=" + r.toRedis.Addr()}
+	if !s.way.hasRedlockelect() { // That package always has a Lease, which gives the name.
+		args = append(args, "--leader-elect-redis-name="+electionName, fmt.Sprint("--leader-elect-redis-or-lease=", s.hasLease))
+	}
+	if c.row.addressTTL > 0 {
+		args = append(args, "--leader-elect-redis-address-ttl="+c.scale(c.row.addressTTL).String())
+	}
+	if c.row.stage == traps && !s.hasLease { // Redis keeps its data here, and the first term would wait for up to 137 s.
+		args = append(args, "--leader-elect-redis-volatile=false")
+	}
+	if s.hasShortLease {
+		args = append(args, "--leader-elect-redis-lease-duration="+shortLease.String())
+	}
+	if s.hasShortLease || s.hasLease && c.plane != nil && c.pace != defaultPace { // No pace shortens the start of kube-apiserver.
 		args = append(args, "--leader-elect-redis-max-api-outage="+maxAPIOutage.String())
 	}
 	return args
@@ -113,7 +148,7 @@ func (r *replica) start() (at time.Time) {
 			if err != nil {
 				r.cell.t.Errorf("cannot run replica %d: %v", r.index, err)
 			}
-			if err != nil || signal == syscall.SIGTERM || !sleep(ctx, r.cell.scale(backoff)) {
+			if err != nil || signal == syscall.SIGTERM || r.hasNoNode.Load() || !sleep(ctx, r.cell.scale(backoff)) {
 				return
 			}
 		}
@@ -160,9 +195,7 @@ func (r *replica) signal(signal syscall.Signal) {
 // runOnce runs one process to its end, and returns the signal that it was sent, or 0.
 func (r *replica) runOnce(ctx context.Context) (signal syscall.Signal, _ error) {
 	r.instances.Add(1)
-	cmd := exec.Command(os.Args[0], r.args()...)
-	cmd.Env = []string{operatorVariable + "=1", "KUBECONFIG=" + r.kubeconfig}
-	cmd.Stdout, cmd.Stderr = process.Lines(r.read), r.log
+	cmd := r.command()
 	p, err := process.Start(cmd)
 	if err != nil {
 		return 0, err

@@ -4,13 +4,12 @@ package baddays
 
 import (
 	"fmt"
-	"slices"
 	"time"
 )
 
 const slow, verySlow = 700 * time.Millisecond, 6 * time.Second
 
-// row is a row of the table.
+// row is a row of a table.
 type row struct {
 	name, title string
 	stage       stage
@@ -25,35 +24,42 @@ type row struct {
 	addressTTL  time.Duration
 
 	variant           variant
-	incident          *incident // A row with an incident has the stage incidents.
+	incident          *incident // It begins when all cells of the stage are prepared.
 	isMedian          bool      // Several cells run side by side.
 	isInPod           bool      // A restarted process has a proof of death.
 	hasPeriodicObject bool      // Its Reconcile fails from early in an outage.
 }
 
-// isRecovery reports whether the row belongs to the second table.
-func (r row) isRecovery() bool {
-	return slices.ContainsFunc(recoveryRows, func(other row) bool { return other.name == r.name })
+func (r row) hasCell(s setup) bool {
+	if r.variant.Durations == shortDurations { // The other columns stand for the default durations.
+		return s == leaseAlone || s.hasShortLease
+	}
+	return s.hasLease || !r.needsLease
 }
-
-func (r row) hasCell(s setup) bool { return s.hasLease || !r.needsLease }
 
 // stage says with which other cells a cell shares the machine.
 type stage int
 
 const (
 	crowd      stage = iota // these mostly wait, and all run side by side
+	busyCrowd               // The cells of the crowd with a short lease renew so often that they run apart.
 	incidents               // These follow the crowd, since their servers need the CPU to restart.
+	days                    // These compare the ways, and create many objects.
+	traps                   // These need several more kube-apiservers.
 	timed                   // after the crowd, since milliseconds matter
 	alone                   // one cell at a time, since it needs the CPU
 	large                   // These start side by side, and are measured one at a time.
 	throughout              // beside all other stages, since it takes as long as they do together
 )
 
-// The cells of a stage start in this order, so a long row should not be among the last.
-var rows = slices.Concat(costRows, recoveryRows)
+func (r row) stageOf(s setup) stage {
+	if r.stage == crowd && s.hasShortLease {
+		return busyCrowd
+	}
+	return r.stage
+}
 
-// costRows are the first table. They give the time without work.
+// costRows give the time without work.
 var costRows = []row{
 	// A store is away.
 	{name: "redis-away", title: "Redis is away for 10 minutes", measure: costOf(during(10*time.Minute, redisIsAway)), stage: throughout},
@@ -65,12 +71,17 @@ var costRows = []row{
 		measure: costOf(during(150*time.Second, apiIsAway)), limit: &limit{lease: 166 * time.Second},
 	},
 	{name: "one-then-other", title: "Redis, then the API server: 60 s each, a minute apart", measure: costOf(oneStoreAfterTheOther)},
+	{name: "api-stalls", title: "the API server stalls five times for 6 s", measure: costOf(apiStallsFiveTimes)},
+	{
+		name: "api-stalls-4s", title: "the API server stalls five times for 6 s, and the Lease alone lasts 4 s too",
+		variant: variant{Durations: shortDurations}, measure: costOf(apiStallsFiveTimes),
+	},
 
 	// The replicas see different things.
 	{name: "leader-loses-redis", title: "only the leader loses Redis", measure: costOfAMinute(leaderLosesRedis)},
 	{
 		name: "leader-loses-api", title: "only the leader loses the API server",
-		measure: costOfAMinute(leaderLosesAPI), limit: &limit{noWork: 20 * time.Second},
+		measure: costOfAMinute(leaderLosesAPI), limit: &limit{noWork: 20*time.Second - noticeTime, fixed: noticeTime},
 	},
 	{name: "leader-loses-both", title: "only the leader loses both", measure: costOfAMinute(leaderLosesRedis, leaderLosesAPI)},
 	{name: "two-primaries", title: "Redis has two primaries", measure: costOfAMinute(redisHasTwoPrimaries), hasStandby: true},
@@ -84,6 +95,7 @@ var costRows = []row{
 	},
 
 	// The leader is killed.
+	{name: "node-lost", title: "the leader's node is lost", measure: costOf(leadersNodeIsLost)},
 	{name: "killed", title: "the leader is killed", measure: costOf(during(0, leaderIsKilled))},
 	{
 		name: "killed-address-ttl", title: "the leader is killed, with `address-ttl=30s`", addressTTL: 30 * time.Second,
@@ -118,7 +130,8 @@ var costRows = []row{
 	},
 	{
 		name: "api-hangs", title: "one API server hangs on open connections; new ones would work",
-		measure: costOf(objectMeetsHangingConnections), limit: &limit{lease: 33 * time.Second, hasNoExit: true, bindsRedisAlone: true},
+		measure: costOf(objectMeetsHangingConnections),
+		limit:   &limit{noWork: margin, fixed: reconnectTime, hasNoExit: true, bindsRedisAlone: true},
 	},
 	{
 		name: "leader-slow", title: "only the leader's API requests take 2.2 s, for 25 s",

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"k8s.io/client-go/rest"
+	"github.com/ndyakov/go-redlock/internal/testkit/apiserver"
 )
 
 // stagger is the time between the starts of two cells, so that the crowd does not start all its processes at once.
@@ -24,12 +24,15 @@ type outcome struct {
 // result is a row with the outcomes of its cells. It is safe for concurrent use.
 type result struct {
 	row
+	table *table
 
 	mu       sync.Mutex
 	outcomes map[setup][]outcome
 }
 
-func newResult(r row) *result { return &result{row: r, outcomes: make(map[setup][]outcome)} }
+func (r *result) setupsIn(now stage) []setup {
+	return slices.DeleteFunc(slices.Clone(r.table.setups), func(s setup) bool { return r.stageOf(s) != now })
+}
 
 // outcome returns the median waits of a column's cells, and the worst of their other costs.
 func (r *result) outcome(s setup) (_ outcome, isMeasured bool) {
@@ -61,17 +64,19 @@ func (r *result) addOutcome(s setup, o outcome) {
 
 // run measures rows. Those without an incident share one API server.
 type run struct {
-	cluster *rest.Config
-	pace    pace
-	wants   func(row, setup) bool
-	planes  map[*incident]*controlPlane // These belong to the current stage.
-	turn    *sync.Mutex                 // A cell of the stage large holds it to measure. The stage holds it until all cells are prepared.
+	server *apiserver.Server
+	pace   pace
+	wants  func(row, setup) bool
+	planes map[*incident]*controlPlane // These belong to the current stage.
+	turn   *sync.Mutex                 // The stage holds it until all cells are prepared.
+
+	cronBinary string
 }
 
 func (run run) measure(t *testing.T, results []*result) {
 	var background sync.WaitGroup
 	background.Go(func() { run.measureStage(t, results, throughout) })
-	for _, s := range []stage{crowd, incidents, timed, alone, large} {
+	for _, s := range []stage{crowd, busyCrowd, incidents, days, traps, timed, alone, large} {
 		run.measureStage(t, results, s)
 	}
 	background.Wait()
@@ -79,21 +84,25 @@ func (run run) measure(t *testing.T, results []*result) {
 
 // measureStage measures the cells of one stage. t.Parallel would run only as many at a time as there are cores.
 func (run run) measureStage(t *testing.T, results []*result, now stage) {
-	results = slices.DeleteFunc(slices.Clone(results), func(r *result) bool { return r.stage != now })
+	results = slices.DeleteFunc(slices.Clone(results), func(r *result) bool { return len(r.setupsIn(now)) == 0 })
+	run.pace = run.pace.in(now)
 	run.planes = make(map[*incident]*controlPlane)
 	for _, r := range results {
 		if r.incident != nil && run.planes[r.incident] == nil {
-			run.planes[r.incident] = newControlPlane(t, run.pace)
+			run.planes[r.incident] = run.newControlPlane(t, r.incident)
 		}
 	}
 	if now == large && len(results) > 0 {
-		createManyObjects(t, run.cluster)
+		createManyObjects(t, run.server.Config)
+	}
+	if now == days && len(results) > 0 {
+		run.cronBinary = run.installCron(t)
 	}
 	run.turn = new(sync.Mutex)
 	run.turn.Lock()
 	var running, preparing sync.WaitGroup
 	for _, r := range results {
-		for _, s := range setups {
+		for _, s := range r.setupsIn(now) {
 			copies := run.copies(r.row, s)
 			for number := range copies {
 				preparing.Add(1)
@@ -112,16 +121,16 @@ func (run run) measureStage(t *testing.T, results []*result, now stage) {
 	}
 	running.Wait()
 	for _, plane := range run.planes {
-		_ = plane.Kill() // The next stage needs the CPU. A failed incident may have left nothing to kill.
+		plane.stop()
 	}
 }
 
 // copies returns how many cells measure a column of a row.
 func (run run) copies(r row, s setup) int {
 	switch {
-	case !run.wants(r, s):
+	case !run.wants(r, s), *onlySetup != "" && *onlySetup != s.name:
 		return 0
-	case r.isMedian:
+	case r.isMedian && !s.hasShortLease: // More of these cells would slow the restart of a server for all columns.
 		return run.pace.copies
 	}
 	return 1
@@ -137,14 +146,28 @@ func (run run) measureCell(t *testing.T, r *result, s setup, number int, prepare
 			leaderAndFollower(c)
 		}
 		prepared()
-		if r.stage == large {
+		switch r.stage {
+		case large:
 			run.turn.Lock()
 			defer run.turn.Unlock()
+		case days:
+			run.awaitTurn(r.row, run.pace.scale(4*stagger)) // Each of these cells causes about 50 writes.
+		case traps:
+			run.awaitTurn(r.row, stagger)
 		}
 		o := c.measure()
 		r.addOutcome(s, o)
 		t.Log(r.describe(o))
 	})
+}
+
+// awaitTurn lets the cells begin one after the other, when no process starts any more. An incident has its own time.
+func (run run) awaitTurn(r row, gap time.Duration) {
+	if r.incident == nil {
+		run.turn.Lock()
+		defer run.turn.Unlock()
+		time.Sleep(gap)
+	}
 }
 
 func (c *cell) measure() outcome {

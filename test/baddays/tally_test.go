@@ -3,6 +3,7 @@ package baddays
 import (
 	"math"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 )
@@ -13,7 +14,12 @@ type change struct {
 	replica int
 	kind    changeKind
 	epoch   uint64 // of a term that began; a Lease alone has none
-	object  string // It names the ConfigMap, if the change is about one.
+	object  string // It names the ConfigMap, the Task or the shard, if the change is about one.
+}
+
+func (c change) shardBit() uint64 {
+	shard, _ := strconv.Atoi(c.object) // The operator has formatted this number.
+	return 1 << shard
 }
 
 type changeKind string
@@ -29,6 +35,13 @@ const (
 	reconciled  changeKind = "reconciled"
 	failed      changeKind = "failed to write"
 	sent        changeKind = "sent a request"
+	watched     changeKind = "opened a watch"
+	cached      changeKind = "cached"
+	beganRead   changeKind = "began a read"
+	endedRead   changeKind = "ended a read"
+	assigned    changeKind = "began leading shard"
+	revoked     changeKind = "stopped leading shard"
+	ticked      changeKind = "ran a tick of"
 	waits       changeKind = "waits for" // The user waits until any replica has reconciled the object.
 )
 
@@ -44,11 +57,14 @@ type cost struct {
 	hasStaleEpoch bool // a term began whose epoch did not exceed all earlier ones
 	wasNotReady   bool
 
-	// A row of the second table has these fields instead of noWork.
+	// Only costRows give noWork. The other rows have these fields.
 	newObject, failingObject time.Duration
 	interruptions            int // It counts failed writes and broken watches.
-	requests                 int
-	remark                   string // The table shows it after the figures.
+	requests, writes         int
+	took                     time.Duration // It replaces newObject in a row whose title names another figure.
+	suspension               time.Duration // A suspended Task has ticked for this long.
+	blindTicks               int           // A replica has taken these ticks although it could know that it is cut off.
+	remark                   string        // The table shows it after the figures.
 }
 
 func (c cost) plus(other cost) cost {
@@ -64,7 +80,10 @@ func (c cost) plus(other cost) cost {
 // state is what the two replicas do at one moment.
 type state [2]replicaState
 
-type replicaState struct{ leads, isCutOff, hasWritten bool }
+type replicaState struct {
+	leads, isCutOff, hasWritten bool
+	shards                      uint64 // It has a bit for each shard that the replica leads.
+}
 
 func (r replicaState) works() bool { return r.leads && !r.isCutOff && r.hasWritten }
 
@@ -73,8 +92,12 @@ func (s *state) apply(c change) {
 	case began, stopped, gone:
 		s[c.replica].leads = c.kind == began
 		if c.kind == gone { // A process has one term, and its first write may be reported before the term is.
-			s[c.replica].hasWritten = false
+			s[c.replica].hasWritten, s[c.replica].shards = false, 0
 		}
+	case assigned:
+		s[c.replica].shards |= c.shardBit()
+	case revoked:
+		s[c.replica].shards &^= c.shardBit()
 	case reconciled:
 		s[c.replica].hasWritten = true
 	case lostAPI, regainedAPI:
@@ -100,7 +123,7 @@ func tally(changes []change, from, to time.Time) cost {
 			if !s.works() || len(waiting) > 0 {
 				total.noWork += passed
 			}
-			if s[0].leads && s[1].leads {
+			if s[0].leads && s[1].leads || s[0].shards&s[1].shards != 0 {
 				total.twoLeaders += passed
 			}
 			if c.kind == exited {
@@ -141,6 +164,10 @@ func TestTallyCountsOnlyTheTimeThatIsMeasured(t *testing.T) {
 		"a leader without the API server still leads, and does no work": {
 			[]change{{second(20), 0, lostAPI, 0, ""}, {second(30), 1, began, 0, ""}, {second(32), 0, stopped, 0, ""}},
 			cost{noWork: 10 * time.Second, twoLeaders: 2 * time.Second},
+		},
+		"only the same shard in both replicas is an overlap": {
+			[]change{{second(15), 0, assigned, 0, "1"}, {second(15), 1, assigned, 0, "2"}, {second(20), 1, assigned, 0, "1"}, {second(23), 0, revoked, 0, "1"}},
+			cost{twoLeaders: 3 * time.Second},
 		},
 		"nobody works while an object waits": {
 			[]change{{second(20), 0, waits, 0, "new"}, {second(25), 0, reconciled, 0, "old"}, {second(30), 0, reconciled, 0, "new"}},
