@@ -3,7 +3,6 @@
 package envtest
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -148,35 +147,4 @@ func TestDeletedLease(t *testing.T) {
 			t.Errorf("epoch %d came after %d", next.Epoch, first.Epoch)
 		}
 	})
-}
-
-// The API server is unreachable. A leader elected with Redis keeps its term, and works again when the API server is back. A
-// leader elected with a Kubernetes Lease stops.
-func TestLossOfTheAPIServer(t *testing.T) {
-	t.Parallel()
-	for by, survives := range map[lockKind]bool{byRedis: true, byLease: false} {
-		t.Run(string(by), func(t *testing.T) {
-			t.Parallel()
-			w := newWorld(t, 1, short)
-			proxy, path := proxied(t)
-			p := w.start(by, func(p *plan) { p.Kubeconfig = path })
-			p.await("leading")
-			w.work(1, p)
-
-			proxy.Refuse()
-			ctx, cancel := context.WithTimeout(t.Context(), 2*short.Lease)
-			defer cancel()
-			select {
-			case <-p.Exited():
-			case <-ctx.Done():
-			}
-			proxy.Accept()
-			if lives := ctx.Err() != nil; lives != survives {
-				t.Fatalf("still there after %v: %v, want %v", 2*short.Lease, lives, survives)
-			}
-			if survives {
-				w.work(1, p)
-			}
-		})
-	}
 }

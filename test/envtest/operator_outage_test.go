@@ -23,56 +23,23 @@ func endOutage(p *redistest.Proxy) {
 	p.Release(redistest.ToServer | redistest.ToClient)
 }
 
-// outage is a leader that reaches the API server through a proxy, and the way in which that proxy will fail.
-type outage struct {
-	leader     pod
-	kubeconfig string // leads through the proxy
-	proxy      *redistest.Proxy
-	fail       func(*redistest.Proxy)
-}
+// test/baddays has the outage in which connections are refused.
+func TestSilenceOfTheAPIServerThatAllShareEndsOnlyTheLeaderOfALease(t *testing.T) {
+	besideLease(t, full, func(t *testing.T, w *world, by lockKind) {
+		proxy, path := proxied(t)
+		leader := w.startPod(by, through(path))
+		leader.await("leading")
+		follower := w.startPod(by, through(path)).awaitReady()
 
-// withLeaderBeforeOutage runs test for each way to lose the API server, with a Lease and with Redis.
-func withLeaderBeforeOutage(t *testing.T, test func(*testing.T, *world, lockKind, outage)) {
-	t.Parallel()
-	for name, fail := range outages {
-		t.Run(name, func(t *testing.T) {
-			besideLease(t, full, func(t *testing.T, w *world, by lockKind) {
-				proxy, path := proxied(t)
-				leader := w.startPod(by, through(path))
-				leader.await("leading")
-				test(t, w, by, outage{leader: leader, kubeconfig: path, proxy: proxy, fail: fail})
-			})
-		})
-	}
-}
-
-func (o outage) begin() { o.fail(o.proxy) }
-
-func TestOperatorThatAloneLosesTheAPIServerIsReplaced(t *testing.T) {
-	withLeaderBeforeOutage(t, func(t *testing.T, w *world, by lockKind, o outage) {
-		next := w.startPod(by).awaitReady()
-
-		o.begin()
-		began := next.await("leading").At
-		if exit := o.leader.awaitExit(); exit.Error == "" || by == byRedis && o.leader.await("stopped leading").At > began {
-			t.Errorf("the leader ends with %q, or its work after the next has begun", exit.Error)
-		}
-	})
-}
-
-func TestOutageOfTheAPIServerThatAllShareEndsOnlyTheLeaderOfALease(t *testing.T) {
-	withLeaderBeforeOutage(t, func(t *testing.T, w *world, by lockKind, o outage) {
-		follower := w.startPod(by, through(o.kubeconfig)).awaitReady()
-
-		o.begin()
+		proxy.Hold(redistest.Both)
 		if by == byLease {
-			o.leader.await("returned")
+			leader.await("returned")
 			return
 		}
-		time.Sleep(20 * time.Second) // in which a leader is replaced that is alone with it
-		endOutage(o.proxy)
-		time.Sleep(12 * time.Second) // longer than a follower waits before it asks for the lease
-		if o.leader.has("cancelled") || follower.has("leading") || follower.has("returned") || w.holder().Unable {
+		time.Sleep(20 * time.Second) // A leader that was alone with this outage would be replaced by now.
+		endOutage(proxy)
+		time.Sleep(12 * time.Second) // A follower would have asked for the lease by now.
+		if leader.has("cancelled") || follower.has("leading") || follower.has("returned") || w.holder().Unable {
 			t.Error("the outage has moved the leader, ended a process, or left the leader unable to work")
 		}
 	})

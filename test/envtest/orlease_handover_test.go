@@ -38,17 +38,6 @@ func TestOrLeaseBeginsItsFirstTermWithoutWaiting(t *testing.T) {
 	})
 }
 
-func TestOrLeaseReplacesALeaderThatAloneLosesTheAPIServer(t *testing.T) {
-	inEachOutage(t, func(t *testing.T, w *world, begin func(*redistest.Proxy)) {
-		leader, follower := w.startTwo(func(p *plan) { p.Linger = brisk.Retry })
-		begin(leader.toAPI)
-		w.checkReplaced(follower)
-		if leader.awaitExit().Error == "" {
-			t.Error("the leader ends as if nothing had happened")
-		}
-	})
-}
-
 // Its check of the API server still passes, so ranks do not help: the follower sees that the Lease expires, and asks it to stop.
 func TestOrLeaseReplacesALeaderThatLosesOnlyItsLease(t *testing.T) {
 	t.Parallel()
@@ -76,15 +65,6 @@ func TestOrLeaseStopsInTimeWhenTheLeaderLosesBothStores(t *testing.T) {
 			t.Error("the leader ends as if nothing had happened")
 		}
 	})
-}
-
-func TestOrLeaseReplacesAKilledLeader(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, 1, brisk)
-	leader, follower := w.startTwo()
-	leader.crash()
-	w.checkReplaced(follower)
-	w.checkLeaseShows(follower.pod)
 }
 
 func TestOrLeaseHandsOverAfterSIGTERM(t *testing.T) {

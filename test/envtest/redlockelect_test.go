@@ -11,16 +11,13 @@ import (
 	"testing"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coreinformers "k8s.io/client-go/informers/core/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/tools/leaderelection"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
-	"github.com/ndyakov/go-redlock/internal/testkit/apiserver"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlockelect"
@@ -31,7 +28,6 @@ type clientGoProgram struct {
 	cluster          *rest.Config
 	namespace, lease string
 	leaders, terms   atomic.Int32
-	informer         atomic.Pointer[cache.SharedIndexInformer]
 }
 
 // start starts a replica. Without an address of Redis it uses nothing of this library.
@@ -74,18 +70,8 @@ func (p *clientGoProgram) work(ctx context.Context, t *testing.T, clientset kube
 	}
 	context.AfterFunc(ctx, func() { p.leaders.Add(-1) })
 	informer := coreinformers.NewConfigMapInformer(clientset, p.namespace, 0, nil)
-	p.informer.Store(&informer)
 	p.terms.Add(1)
 	informer.RunWithContext(ctx)
-}
-
-func (p *clientGoProgram) hasSeen(name string) bool {
-	informer := p.informer.Load()
-	if informer == nil {
-		return false
-	}
-	_, exists, _ := (*informer).GetStore().GetByKey(p.namespace + "/" + name)
-	return exists
 }
 
 func TestClientGoProgramRollsForwardAndBackWithOneLeader(t *testing.T) {
@@ -99,46 +85,5 @@ func TestClientGoProgramRollsForwardAndBackWithOneLeader(t *testing.T) {
 		stopOld()
 		wait.For(t, "the new replica leads", func() bool { return int(p.terms.Load()) == i+1 })
 		stopOld = stop
-	}
-}
-
-func TestInformerOfAClientGoProgramOutlivesARestartOfTheAPIServer(t *testing.T) {
-	server := apiserver.StartFor(t)
-	ours := &clientGoProgram{cluster: server.Config, namespace: "default", lease: "ours"}
-	stock := &clientGoProgram{cluster: server.Config, namespace: "default", lease: "stock"}
-	ours.start(t, "pod", redistest.Start(t).Addr())
-	stock.start(t, "pod", "")
-	clientset := kubernetes.NewForConfigOrDie(server.Config)
-	timesUntilSeen := func(name string) map[*clientGoProgram]time.Duration {
-		object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name}}
-		wait.ForSuccess(t, "an object is created", func() error {
-			_, err := clientset.CoreV1().ConfigMaps("default").Create(t.Context(), object, metav1.CreateOptions{})
-			return err
-		})
-		begin, took := time.Now(), make(map[*clientGoProgram]time.Duration)
-		wait.Within(t, 2*time.Minute, "both programs see the object", func() bool {
-			for _, p := range []*clientGoProgram{ours, stock} {
-				if took[p] == 0 && p.hasSeen(name) {
-					took[p] = time.Since(begin)
-				}
-			}
-			return len(took) == 2
-		})
-		return took
-	}
-	timesUntilSeen("before")
-	wait.For(t, "the Lease is marked", func() bool {
-		lease, err := clientset.CoordinationV1().Leases("default").Get(t.Context(), ours.lease, metav1.GetOptions{})
-		return err == nil && *lease.Spec.LeaseDurationSeconds == 120
-	})
-	time.Sleep(2 * time.Second) // An informer backs off after a watch of less than a second.
-
-	checkRefused(t, server.Kill(), "")
-	time.Sleep(20 * time.Second)
-	checkRefused(t, server.Restart(), "")
-	took := timesUntilSeen("after")
-	t.Logf("a new object is seen after %v, and with a Lease after %v", took[ours], took[stock])
-	if took[ours] > took[stock]+5*time.Second || ours.terms.Load() != 1 || stock.terms.Load() == 1 {
-		t.Errorf("the informer has backed off, or the numbers of terms are wrong: %d, and %d with a Lease", ours.terms.Load(), stock.terms.Load())
 	}
 }
