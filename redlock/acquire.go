@@ -125,13 +125,15 @@ func (l *Lock) acquireOnce(ctx context.Context, askTTL bool, last error) error {
 }
 
 // acquisitionTime returns how long an acquisition may take, however slow Redis is. A renewal that is as slow must fit within the
-// RenewDeadline: otherwise the work would begin, and have no time to stop.
+// RenewDeadline: otherwise the work would begin, and have no time to stop. It must also fit within two thirds of the TTL, because
+// redlock run stops its command then, whatever the deadline is.
 func (l *Lock) acquisitionTime() time.Duration {
 	valid := l.m.Validity(l.opts.expiry)
 	if l.opts.witness == nil {
 		return valid
 	}
-	return min(valid, max(cmp.Or(l.opts.renewDeadline, valid)/2, 2*l.m.cfg.OperationTimeout))
+	deadline := min(cmp.Or(l.opts.renewDeadline, valid), l.opts.expiry/3*2)
+	return min(valid, max(deadline/2, 2*l.m.cfg.OperationTimeout))
 }
 
 // rollBack undoes a lease that a majority did not grant, or not in time, and returns why. It waits for

@@ -104,19 +104,27 @@ func TestOnlyLocksWithALockDelayWaitForASlowRedis(t *testing.T) {
 	})
 }
 
+// The longer deadline is like that of redlock run, whose watchdog still stops the command after two thirds of the TTL.
 func TestAcquisitionLeavesTimeForARenewalThatIsAsSlow(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, w world) {
-		p := w.instance(t, redlock.Config{Expiry: 6 * time.Second})
-		l, witness := delayed(p.Manager, redlock.WithRenewDeadline(4*time.Second))
-		must.Succeed(t, l.TryLock(t.Context())) // the servers know the scripts
-		mustRelease(t, l)
-		p.answerAfter(2500 * time.Millisecond)
-		_, _, _ = witness.Holder(t.Context(), time.Second) // its late answer shows that they are slow
-		time.Sleep(3 * time.Second)
-		wantIs(t, l.TryLock(t.Context()), redlock.ErrNotAcquired)
-		p.answerAfter(0)
-		time.Sleep(10 * time.Second)
-	})
+	for deadline, answer := range map[time.Duration]time.Duration{
+		3 * time.Second:         1800 * time.Millisecond,
+		5900 * time.Millisecond: 2500 * time.Millisecond,
+	} {
+		t.Run(deadline.String(), func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, w world) {
+				p := w.instance(t, redlock.Config{Expiry: 6 * time.Second})
+				l, witness := delayed(p.Manager, redlock.WithRenewDeadline(deadline), redlock.WithAttempts(1))
+				must.Succeed(t, l.TryLock(t.Context())) // The servers now know the scripts.
+				mustRelease(t, l)
+				p.answerAfter(answer)
+				_, _, _ = witness.Holder(t.Context(), time.Second) // Its late answer shows that they are slow.
+				time.Sleep(3 * answer)
+				wantIs(t, l.TryLock(t.Context()), redlock.ErrNotAcquired)
+				p.answerAfter(0)
+				time.Sleep(10 * time.Second)
+			})
+		})
+	}
 }
 
 // The client waits long for each answer, so many leases soon occupy all connections.
