@@ -15,9 +15,9 @@ import (
 	"github.com/ndyakov/go-redlock/internal/kubelease"
 )
 
-// WrapTransport is for rest.Config.Wrap. It does what apiwait.Enable does, but only while RunOrDie runs with Redis. Prefer that
-// function, which also works without an address of Redis. Without either, the informers of a leader that has lived through an outage
-// back off, and may see no change for a minute.
+// WrapTransport is for rest.Config.Wrap. It does what apiwait.Enable does, but only while RunOrDie runs with Redis. Prefer
+// apiwait.Enable, which also works without an address of Redis. Without either, the informers of a leader that has lived through an
+// outage back off, and may see no change for a minute.
 func (e *Elector) WrapTransport(next http.RoundTripper) http.RoundTripper {
 	return &transport{elector: e, next: next}
 }

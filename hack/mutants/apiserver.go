@@ -35,8 +35,8 @@ var apiServerMutants = []mutant{
 		"o == denied && h.isAway",
 		"false && h.isAway"}},
 	{"only a probe ends an outage", "internal/kubeapi.TestServedRequestEndsTheOutageThoughProbesStillFail", "internal/kubeapi/supervisor.go", []string{
-		"hasOutage && m.queue.repeatOneRead()",
-		"false"}},
+		"!m.queue.repeatOneRead()",
+		"true"}},
 	{"a follower keeps its cache after a restore", "internal/kubeapi.TestRestoreEndsOnlyAProcessThatHasWatched", "internal/kubeapi/election.go", []string{
 		"e.hasStaleCache.Load()",
 		"false"}},

@@ -133,6 +133,12 @@ func (m *Monitor) probe() (_ func(context.Context), readsLease bool) {
 	return m.probeWithoutLease, false
 }
 
+// canNoticeOutage reports whether an outage is known, or a probe could show one. The caller holds m.mu.
+func (m *Monitor) canNoticeOutage() bool {
+	probe, _ := m.probe()
+	return probe != nil || m.history.isAway
+}
+
 // renewLeases asks each leader for a write of its Lease. The caller holds m.mu.
 func (m *Monitor) renewLeases() {
 	for _, member := range m.members {

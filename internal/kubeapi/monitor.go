@@ -47,6 +47,11 @@ func (m *Monitor) update(change func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	change()
+	m.wake()
+}
+
+// wake wakes all that wait for a change. The caller holds m.mu.
+func (m *Monitor) wake() {
 	close(m.changed)
 	m.changed = make(chan struct{})
 }
@@ -64,9 +69,14 @@ func (m *Monitor) view() view {
 	return view{m.history, m.lastErr, m.changed}
 }
 
+// recordSend wakes the supervisor only for our own requests, because no other request begins a silence.
 func (m *Monitor) recordSend(t trip) trip {
-	m.update(func() { t = m.history.recordSend(t, time.Now()) })
-	return t
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if t.isOwn {
+		m.wake()
+	}
+	return m.history.recordSend(t, time.Now())
 }
 
 func (m *Monitor) recordResult(t trip, err error) {

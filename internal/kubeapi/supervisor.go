@@ -67,14 +67,8 @@ func (m *Monitor) step() (probe func(context.Context), pause time.Duration) {
 	probe, hasLease := m.probe()
 	at, isNeeded := h.nextProbe(hasLease, len(m.watches) > 0)
 	isDue := isNeeded && !at.After(now)
-	if m.queue.claimAttempt(now) {
-		switch hasOutage := h.hasOutage(Read, now); {
-		case hasOutage && m.queue.repeatOneRead():
-		case hasOutage || m.queue.has(Read):
-			isDue = true
-		default:
-			m.renewLeases()
-		}
+	if m.queue.claimAttempt(now) && m.attemptForWaiters(now) {
+		isDue = true
 	}
 
 	pause = probePeriod
@@ -92,6 +86,18 @@ func (m *Monitor) step() (probe func(context.Context), pause time.Duration) {
 	}
 	h.askedAt = now
 	return probe, pause
+}
+
+// attemptForWaiters causes a request whose success would end the waits, and reports whether that must be a probe. The caller holds m.mu.
+func (m *Monitor) attemptForWaiters(now time.Time) (needsProbe bool) {
+	if m.history.hasOutage(Read, now) {
+		return !m.queue.repeatOneRead()
+	}
+	if m.queue.has(Read) {
+		return true
+	}
+	m.renewLeases()
+	return false
 }
 
 // refresh reports whether the history is too old for a check. It then sees to it that a probe is under way.

@@ -35,7 +35,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	s := senderOf(r)
 	call, isForLease := r.Context().Value(leaseCallKey{}).(*leaseCall)
-	if r.Context().Value(monitoredKey{}) != nil || !t.waits && !isForLease {
+	if r.Context().Value(monitoredKey{}) != nil || !isForLease && !t.canHold() {
 		return t.send(r, s)
 	}
 	r = r.WithContext(markMonitored(r.Context()))
@@ -47,6 +47,13 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return answer, err
 	}
 	return t.hold(r, s, answer, err)
+}
+
+// canHold reports whether a failed request could wait here. If not, a transport further in may take charge of it.
+func (t *transport) canHold() bool {
+	t.monitor.mu.Lock()
+	defer t.monitor.mu.Unlock()
+	return t.waits && t.monitor.canNoticeOutage()
 }
 
 // send makes one round trip, and records it.

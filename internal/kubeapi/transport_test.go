@@ -147,6 +147,17 @@ func TestClientGoDoesNotMultiplyTheWait(t *testing.T) {
 	}
 }
 
+// redlockelect's WrapTransport has such a Monitor while it has no address of Redis.
+func TestMonitorWithoutAProbeLeavesTheWaitToTheOneBelow(t *testing.T) {
+	inProcess(t, noElection, func(t *testing.T, p *process) {
+		p.client = &http.Client{Transport: NewMonitor(p.Monitor.log).Transport("api", p.client.Transport)}
+		p.suffer(always(refused), 8*time.Second)
+		if status, took := p.request(t.Context(), watch); status != 200 || took > 8500*time.Millisecond {
+			t.Errorf("status %d after %v", status, took)
+		}
+	})
+}
+
 func TestStreamsPassUntouched(t *testing.T) {
 	for _, header := range []string{"Upgrade", "X-Stream-Protocol-Version", "Sec-WebSocket-Protocol"} {
 		inProcess(t, defaults, func(t *testing.T, p *process) {

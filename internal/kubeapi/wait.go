@@ -27,29 +27,40 @@ type queue struct {
 	waiters     []*waiter
 	nextAttempt time.Time
 
-	// doubts has for each Kind the last failure outside an outage that has prompted a check.
-	doubts [2]struct {
-		at    time.Time
-		after uint64
-	}
+	// doubts has the last doubt for each Kind.
+	doubts [2]doubt
 }
 
-// add reports whether w must wait. Outside an outage, checks are rare, so that requests which always fail are neither slowed nor
-// doubled. An informer always waits for one, because a failure costs it a back-off.
+// doubt is a failure outside an outage that has prompted a check. A served request with a number above after ends the check.
+type doubt struct {
+	at    time.Time
+	after uint64
+}
+
+// add reports whether w must wait.
 func (q *queue) add(w *waiter, h history, now time.Time) bool {
 	w.after, w.hasSeenOutage, w.wake = h.trips, h.hasOutage(w.needs, now), make(chan bool, 1)
-	switch doubt := &q.doubts[w.needs]; {
-	case w.hasSeenOutage:
-	case now.Sub(doubt.at) >= probePeriod:
-		doubt.at, doubt.after, q.nextAttempt = now, w.after, now
-	case w.sender != leader:
-	case h.lastServed[w.needs] > doubt.after:
+	if !w.hasSeenOutage && !q.joinCheck(w, h, now) {
 		return false
-	default:
-		w.after = doubt.after
 	}
 	q.waiters = append(q.waiters, w)
 	return true
+}
+
+// joinCheck reports whether w must wait for a check of the server, and begins one if that is due. Checks are rare, so that requests which
+// always fail are neither slowed nor doubled.
+func (q *queue) joinCheck(w *waiter, h history, now time.Time) bool {
+	last := &q.doubts[w.needs]
+	switch {
+	case now.Sub(last.at) >= probePeriod:
+		*last, q.nextAttempt = doubt{now, w.after}, now
+		return true
+	case w.sender == leader: // It shares the last check, which may be over.
+		w.after = last.after
+		return h.lastServed[w.needs] <= last.after
+	default: // An informer waits for the next check, because a failure costs it a back-off.
+		return true
+	}
 }
 
 func (q *queue) remove(w *waiter) {
@@ -92,33 +103,37 @@ func (q *queue) repeatOneRead() bool {
 }
 
 // await holds a failed request, and reports whether an outage was the cause, so that another attempt is worthwhile. It also returns
-// when ctx or the request's term ends. Nothing waits for a server that has never answered, so that a wrong address shows at once.
+// when ctx or the request's term ends.
 func (m *Monitor) await(ctx context.Context, w *waiter) bool {
-	var waits, triesAlone bool
-	m.update(func() {
-		h, now := m.history, time.Now()
-		// A server that starts serves some resources before others, so there each informer has to try its own.
-		if triesAlone = w.sender != leader && !h.isAway && h.isStarting(now); triesAlone {
-			return
-		}
-		w.needs = m.provableKind(w.needs)
-		probe, _ := m.probe()
-		waits = h.hasAnswered && (probe != nil || h.isAway) && m.queue.add(w, h, now)
-	})
-	if !waits {
-		return triesAlone && backoff.Sleep(ctx, pace)
+	// A server that starts serves some resources before others, so there each informer has to try its own.
+	if v := m.view(); w.sender != leader && !v.isAway && v.isStarting(time.Now()) {
+		return backoff.Sleep(ctx, pace)
 	}
-	isPending := true
-	for begin := time.Now(); isPending && w.sender.isWorking(ctx); {
+	if !m.enqueue(w) {
+		return false
+	}
+	for begin := time.Now(); w.sender.isWorking(ctx) && m.isWorthWaiting(w, begin); {
 		select {
 		case mayRepeat := <-w.wake:
 			return mayRepeat
 		case <-time.After(pace):
 		case <-ctx.Done():
 		}
-		// A check that is slow, and shows no outage, is not worth waiting for.
-		isPending = time.Since(begin) <= maxSilence+pace || m.view().hasOutage(w.needs, time.Now())
 	}
 	m.update(func() { m.queue.remove(w) })
 	return w.hasSeenOutage
+}
+
+// enqueue reports whether w must wait. Nothing waits for a server that has never answered, so that a wrong address shows at once.
+func (m *Monitor) enqueue(w *waiter) (waits bool) {
+	m.update(func() {
+		w.needs = m.provableKind(w.needs)
+		waits = m.history.hasAnswered && m.canNoticeOutage() && m.queue.add(w, m.history, time.Now())
+	})
+	return waits
+}
+
+// isWorthWaiting reports false once the check for w has been slow, and has shown no outage.
+func (m *Monitor) isWorthWaiting(w *waiter, since time.Time) bool {
+	return time.Since(since) <= maxSilence+pace || m.view().hasOutage(w.needs, time.Now())
 }
