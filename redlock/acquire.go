@@ -36,30 +36,28 @@ func (l *Lock) TryLock(ctx context.Context) error {
 	}
 	defer l.m.endOperation()
 	called := l.reporter.now()
-	select {
-	case l.turn <- struct{}{}:
-		defer func() { <-l.turn }()
-	default:
+	if l.turn.take() != nil {
 		return failed("acquire", l.key, ErrBusy)
 	}
+	defer l.turn.leave()
 	if l.Held() {
 		return failed("acquire", l.key, ErrAlreadyHeld)
 	}
 	l.reporter.begin(called)
-	return l.reporter.refused(l.acquireWithinAttempts(ctx))
+	return l.reporter.refused(l.acquireWithinAttempts(ctx, l.opts.attempts))
 }
 
 // maxCollisions is how many attempts TryLock repeats because of a collision.
 const maxCollisions = 5
 
-func (l *Lock) acquireWithinAttempts(ctx context.Context) (err error) {
+func (l *Lock) acquireWithinAttempts(ctx context.Context, limit int) (err error) {
 	for attempts, collisions := 1, backoff.Collisions(0); ; {
 		if err = l.acquireOnce(ctx, false, err); err == nil || isFinal(err) {
 			return err
 		}
 		delay := l.m.retryDelay()
 		switch {
-		case attempts < l.opts.attempts:
+		case attempts < limit:
 			attempts++
 		case collisions < maxCollisions && l.collided(ctx, err):
 			delay = collisions.Next(0, l.m.cfg.RetryDelay)
@@ -119,7 +117,7 @@ func (l *Lock) acquireOnce(ctx context.Context, askTTL bool, last error) error {
 	if !a.votes.mayBeHeld() {
 		t.lease.suppressNotice()
 	}
-	failure := l.rollBack(ctx, t.lease, v)
+	failure := l.rollBack(ctx, a, v)
 	a.addDelay(failure)
 	return failure
 }
@@ -138,8 +136,8 @@ func (l *Lock) acquisitionTime() time.Duration {
 
 // rollBack undoes a lease that a majority did not grant, or not in time, and returns why. It waits for
 // the release on nodes that have answered and may have the key, because the result may correct their first answer.
-func (l *Lock) rollBack(ctx context.Context, ls *lease, v *votes) *QuorumError {
-	late := v.Verdict() == quorum.Granted
+func (l *Lock) rollBack(ctx context.Context, attempt *acquisition, v *votes) *QuorumError {
+	ls, late := attempt.t.lease, v.Verdict() == quorum.Granted
 	checkType := l.opts.bare() && (!l.m.leaseKeys.has(l.key) || v.HeldFor() == MaxTTL)
 	if checkType {
 		ls.ignoreRefusals() // a refused SET NX does not tell whether the key has another type
@@ -155,7 +153,7 @@ func (l *Lock) rollBack(ctx context.Context, ls *lease, v *votes) *QuorumError {
 		_ = undone.collect(ctx, undone.timeout, func(a answer) bool {
 			if awaited[a.node] {
 				delete(awaited, a.node)
-				v.correct(a)
+				v.correct(a, attempt.whyRefusedOwn(a.node))
 			}
 			return len(awaited) == 0
 		})

@@ -333,7 +333,7 @@ func TestContentionIsReportedWhileANodeIsLoading(t *testing.T) {
 			time.Sleep(time.Second)
 			sent := w.commands()
 			time.Sleep(20 * time.Second)
-			if n := w.commands() - sent; n > 10 {
+			if n := w.commands() - sent; n > w.looksIn(20*time.Second) {
 				t.Errorf("%d commands within 20s of waiting", n)
 			}
 			w[0].SetError("")

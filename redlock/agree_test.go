@@ -162,10 +162,7 @@ func TestQuorumTokenOfALateNodeStays(t *testing.T) {
 		if h, held, err := p.Holder(t.Context(), "k"); !held || err != nil || h.FencingToken != 2 {
 			t.Errorf("Holder says %+v, %v, %v", h, held, err)
 		}
-		if q := quorumError(t, l.Unlock(t.Context())); q.Unwrap() != nil || q.NodeErrors[2] == nil || len(q.NodeErrors) != 1 {
-			t.Errorf("the release, which does not wait for the late node, says %v", q)
-		}
-		time.Sleep(time.Second)
+		must.Succeed(t, l.Unlock(t.Context()))
 		w.wantFree(t, "k")
 		p.links[2].Delay(bubble.ToServer, 0)
 		p.links[0].Cut()
@@ -360,5 +357,25 @@ func TestQuorumFencingThroughAPlainNode(t *testing.T) {
 			}
 			mustRelease(t, l)
 		}
+	})
+}
+
+// Another lock raises the shared counter between the two rounds.
+func TestSharedCounterOnRedlockIsNamedAsTheCause(t *testing.T) {
+	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
+		p := w.instance(t, redlock.Config{Attempts: 1})
+		p.warm(t)
+		w.raiseCounter(t, "shared")
+		p.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, 10*time.Millisecond) })
+		other := w.instance(t, redlock.Config{}).NewLock("other", redlock.WithQuorumFencing("shared"))
+		async(t, func() {
+			time.Sleep(5 * time.Millisecond)
+			must.Succeed(t, other.TryLock(t.Context()))
+		})
+		err := p.NewLock("k", redlock.WithQuorumFencing("shared")).TryLock(t.Context())
+		if text := quorumError(t, err).Error(); !strings.Contains(text, "give each lock its own counter") || strings.Contains(text, "reply was lost") {
+			t.Errorf("the error is %v", err)
+		}
+		w.wantFree(t, "k")
 	})
 }

@@ -108,8 +108,9 @@ func TestPipelineThatAHookEndedIsNoAnswer(t *testing.T) {
 	})
 }
 
-// The connection breaks after the server has executed all commands. None is sent again, neither in a pipeline nor alone.
-func TestClientDoesNotRepeatABatch(t *testing.T) {
+// The connections break after the server has executed all commands. The sender repeats each once, and knows of it. The client, whose
+// repeats nobody would know of, adds none: no attempt takes its own key for that of another holder, or leaves it behind.
+func TestBatchIsRepeatedOnlyByTheSender(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{Attempts: 1})
 		p.warmUp(t)
@@ -129,8 +130,8 @@ func TestClientDoesNotRepeatABatch(t *testing.T) {
 		p.each(func(l *bubble.Link) { l.Hold(bubble.ToClient) })
 		async(t, func() {
 			for i, err := range tryAll(t, locks) {
-				if err == nil {
-					t.Errorf("%d is acquired", i)
+				if quorumError(t, err).Contended() {
+					t.Errorf("%d: %v", i, err)
 				}
 			}
 		})
@@ -143,7 +144,7 @@ func TestClientDoesNotRepeatABatch(t *testing.T) {
 			t.Errorf("%d keys were set", len(sets))
 		}
 		for key, n := range sets {
-			if n != len(w) {
+			if w.wantFree(t, key); n != 2*len(w) {
 				t.Errorf("%s was set %d times on %d servers", key, n, len(w))
 			}
 		}

@@ -81,7 +81,7 @@ func TestWaiterBehindDeadContendersPollsRarely(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		before := w.commands()
 		time.Sleep(10 * time.Minute)
-		if n := w.commands() - before; n > 500 {
+		if n := w.commands() - before; n > 500+w.looksIn(10*time.Minute) {
 			t.Errorf("%d commands in ten minutes", n)
 		}
 		for _, s := range w {

@@ -81,7 +81,10 @@ type Config struct {
 	// long that took. Default: none.
 	Observer Observer
 
-	// Logger gets losses at level 0, and details at level 1 and above. It never gets tokens. Default: no logs.
+	// Logger gets losses at level 0, and details at level 1 and above. It never gets tokens.
+	//
+	// Default: no logs, except for two warnings of a Lock or Do that waits: that Redis is away or refuses the password, and that the
+	// call may be inside a Do for the same key. They go to the default logger of package slog, each once a minute at most.
 	Logger logr.Logger
 }
 

@@ -17,7 +17,7 @@ var (
 	// distinguishes the two.
 	ErrNotAcquired = errors.New("lease not acquired")
 
-	// ErrAlreadyHeld means that this Lock already holds the lease.
+	// ErrAlreadyHeld means that this Lock already holds the lease, or that the call is inside a Manager.Do that holds it.
 	ErrAlreadyHeld = errors.New("lease already held by this lock")
 
 	// ErrNotHeld means that there is no lease to extend, release or change.
@@ -73,7 +73,10 @@ func (e *QuorumError) Contended() bool {
 // work, and whose callers test for contention.
 //
 // Deprecated: It serves the cron modules. Return an error of your own, or wrap ErrNotAcquired.
-func (l *Lock) Refusal() error {
+func (l *Lock) Refusal() error { return l.contention() }
+
+// contention returns the error of an attempt that every node has refused.
+func (l *Lock) contention() *QuorumError {
 	n := len(l.m.peers)
 	return &QuorumError{Operation: "acquire", Required: l.m.Quorum(), key: l.key, nodes: n, refused: n, cause: ErrNotAcquired}
 }
@@ -94,6 +97,22 @@ func (e *QuorumError) hasSilentNode() bool {
 		}
 	}
 	return false
+}
+
+// isOutage reports whether an acquisition failed because too few nodes answered.
+func (e *QuorumError) isOutage() bool {
+	return !e.Contended() && len(e.NodeErrors) > e.nodes-e.Required
+}
+
+// refusesPassword reports whether so many nodes have refused the password that no majority is left.
+func (e *QuorumError) refusesPassword() bool {
+	refused := 0
+	for _, err := range e.NodeErrors {
+		if transport.IsUnauthenticated(err) {
+			refused++
+		}
+	}
+	return refused > e.nodes-e.Required
 }
 
 // Gone reports whether a call of the holder, such as a renewal or a release, failed because a majority of the nodes no longer has the
@@ -172,8 +191,11 @@ var errReplyLost = errors.New("the reply to the release was lost: perhaps it del
 
 var errUnexpectedReply = errors.New("the node's reply is not of the expected form")
 
-// errOwnKey explains that a node refused the lease because it has the key of this attempt. A client without Process repeats a
-// command whose reply was lost.
+// errCounterMoved explains that a node granted the lease, but refused its fencing token.
+var errCounterMoved = errors.New("it granted the lease, but another lease has raised its counter meanwhile: " +
+	"with Redlock, give each lock its own counter")
+
+// errOwnKey explains that a node refused the lease because it has the key of this attempt. A command whose reply was lost is repeated.
 var errOwnKey = errors.New("it refused the lease because it already had the key of this attempt: an earlier reply was lost")
 
 // errOwnLeftover explains that a node may have refused the lease because it has the key of an earlier attempt.

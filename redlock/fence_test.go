@@ -225,26 +225,6 @@ func TestTokenNeverRepeatsAfterALostReply(t *testing.T) {
 	s.wantFree(t, key)
 }
 
-// One attempt, whose reply is lost. Nobody else holds the lease, and no key is left.
-func TestLostReplyOfTheScriptIsNotContention(t *testing.T) {
-	s := newSite(t, 1)
-	m := s.manager(t, redlock.Config{}, func(o *redis.Options) { o.MaxRetries = 3 })
-	key, counter := redistest.Key(t), redistest.Key(t)
-	must.Succeed(t, m.Do(t.Context(), key, func(context.Context) error { return nil }, redlock.WithFencingToken(counter))) // the script is known
-	s.proxies[0].CutOnReply(counter)
-	l := m.NewLock(key, redlock.WithFencingToken(counter), redlock.WithAttempts(1))
-	err := l.TryLock(t.Context())
-	wantIs(t, err, redlock.ErrNotAcquired)
-	if strings.Contains(err.Error(), "held by") {
-		t.Errorf("error is %q", err)
-	}
-	s.wantFree(t, key)
-	must.Succeed(t, l.TryLock(t.Context()))
-	if l.FencingToken() < 3 {
-		t.Errorf("token %d was issued before", l.FencingToken())
-	}
-}
-
 // A function that does not return must not keep the lease from all other Locks of the process.
 func TestSlowFenceFloorIsEnded(t *testing.T) {
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {

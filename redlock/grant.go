@@ -143,6 +143,14 @@ func (a *acquisition) collect(ctx context.Context, within time.Duration) (*votes
 	return v, err
 }
 
+// whyRefusedOwn returns why a node that has answered counts as a refusal, although it had the key of this attempt.
+func (a *acquisition) whyRefusedOwn(node int) error {
+	if a.grants[node].ok {
+		return errCounterMoved
+	}
+	return errOwnKey
+}
+
 // grant is the answer of a node that was asked for a lease.
 type grant struct {
 	ok      bool

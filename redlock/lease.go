@@ -136,6 +136,13 @@ func (l *lease) unansweredCreate(i int) *transport.Command {
 	return l.nodes[i].createCommand
 }
 
+// stopRepeats keeps the command that creates the key on node i from being repeated. It reports false if another copy may still arrive,
+// and releaseAnswered would not know of it.
+func (l *lease) stopRepeats(i int, node *transport.Node) bool {
+	c := l.unansweredCreate(i)
+	return node.CanProcess() && (c == nil || c.StopRepeats())
+}
+
 // onCreateAnswered calls f once the command that creates the key on node i is answered. It reports false, and does
 // nothing, if that has happened.
 func (l *lease) onCreateAnswered(i int, f func()) bool {

@@ -20,7 +20,7 @@ type Lock struct {
 
 	keyArg, channelArg, expiryArg any // the key, the release channel and the TTL in ms, as arguments of commands
 
-	turn chan struct{} // holds a token while a goroutine acquires
+	turn turn
 
 	mu   sync.Mutex // guards term and its fields; never held while waiting for the network
 	term *term      // the latest, which may have ended

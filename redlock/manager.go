@@ -9,6 +9,7 @@ import (
 
 	"github.com/go-logr/logr"
 
+	"github.com/ndyakov/go-redlock/internal/warning"
 	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 	"github.com/ndyakov/go-redlock/redlock/internal/schedule"
@@ -36,6 +37,7 @@ type Manager struct {
 	peers     []*peer
 	schedule  schedule.Schedule
 	queues    queues
+	calls     calls
 	leaseKeys leaseKeys
 	admitted  chan struct{} // see Witness.admit
 	events    *eventQueue   // nil without an Observer
@@ -47,6 +49,7 @@ type Manager struct {
 	logging atomic.Int32 // lines of logAside that are not written yet
 
 	warnedOfPersistence, warnedOfID atomic.Bool
+	warnings                        warning.Limit
 
 	mu      sync.Mutex
 	active  int           // operations and goroutines that have not ended
@@ -153,7 +156,7 @@ func (m *Manager) Validity(ttl time.Duration) time.Duration {
 // NewLock returns a handle for leases at key. It does not use the network. TryLock and Lock report a bad key or option.
 // A handle holds one lease at a time.
 func (m *Manager) NewLock(key string, opts ...LockOption) *Lock {
-	l := &Lock{m: m, key: key, keyArg: key, turn: make(chan struct{}, 1)}
+	l := &Lock{m: m, key: key, keyArg: key}
 	l.reporter = m.newReporter(key)
 	l.term = &term{l: l, lost: make(chan struct{})}
 	l.channelArg = wire.ReleaseChannel(key)

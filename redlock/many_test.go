@@ -17,14 +17,20 @@ func (w world) each(f func(i int)) {
 	}
 }
 
-// If one of three nodes refuses or does not answer, Unlock takes a few milliseconds longer than Lock.
-func TestFailedMinorityDoesNotDelayUnlock(t *testing.T) {
-	for name, fail := range map[string]func(*bubble.Link){"refusing": (*bubble.Link).Cut, "silent": (*bubble.Link).Silence} {
+// If one of three nodes refuses, does not answer, or answers too late, Unlock names it. It waits for that node only until this is known.
+func TestFailedMinorityDelaysUnlockOnlyAtFirst(t *testing.T) {
+	const timeout = 500 * time.Millisecond
+	for name, fail := range map[string]func(*bubble.Link){
+		"refusing": (*bubble.Link).Cut,
+		"silent":   (*bubble.Link).Silence,
+		"slow":     func(l *bubble.Link) { l.Delay(bubble.ToClient, timeout+100*time.Millisecond) },
+	} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
-				p := w.instance(t, redlock.Config{OperationTimeout: time.Second})
+				p := w.instance(t, redlock.Config{OperationTimeout: timeout})
 				p.each(func(l *bubble.Link) { l.Delay(bubble.Both, time.Millisecond) })
 				fail(p.links[1])
+				var unlocking time.Duration
 				for range 20 {
 					l := p.NewLock("k")
 					begin := time.Now()
@@ -37,11 +43,33 @@ func TestFailedMinorityDoesNotDelayUnlock(t *testing.T) {
 					if took := locked.Sub(begin); took > 20*time.Millisecond {
 						t.Errorf("TryLock took %v", took)
 					}
-					if took := time.Since(locked); took > 20*time.Millisecond {
-						t.Errorf("Unlock took %v", took)
-					}
+					unlocking += time.Since(locked)
+					time.Sleep(200 * time.Millisecond)
 				}
+				if unlocking > timeout+100*time.Millisecond {
+					t.Errorf("20 calls of Unlock took %v", unlocking)
+				}
+				p.links[1].Mend()
+				time.Sleep(5 * time.Second)
 			})
+		})
+	}
+}
+
+func TestUnlockWaitsForAHealthyNodeThatIsFarther(t *testing.T) {
+	for _, farther := range []time.Duration{10 * time.Millisecond, 60 * time.Millisecond} {
+		inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
+			p := w.instance(t, redlock.Config{})
+			p.links[2].Delay(bubble.ToServer, farther)
+			for i := range 100 {
+				l := p.NewLock("k")
+				if i%2 == 1 {
+					l = p.NewLock("k", redlock.WithQuorumFencing("fence"))
+				}
+				must.Succeed(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.Unlock(t.Context()))
+				w.wantFree(t, "k")
+			}
 		})
 	}
 }

@@ -17,6 +17,7 @@ type LockOption func(*lockOptions)
 type lockOptions struct {
 	expiry        time.Duration
 	attempts      int
+	maxWait       time.Duration
 	renewEvery    time.Duration
 	renewDeadline time.Duration
 	counterKey    string
@@ -26,7 +27,7 @@ type lockOptions struct {
 	witness       *Witness
 	onRenewal     func(time.Duration)
 
-	autoRenew, deadline, fenced, agreed bool // given
+	autoRenew, deadline, fenced, agreed, limitsWait bool // given
 }
 
 // WithExpiry sets the TTL of the leases of this Lock. The default is Config.Expiry.
@@ -34,9 +35,19 @@ func WithExpiry(d time.Duration) LockOption {
 	return func(o *lockOptions) { o.expiry = d }
 }
 
-// WithAttempts sets the number of attempts of TryLock. The default is Config.Attempts.
+// WithAttempts sets the number of attempts of TryLock. The default is Config.Attempts. It does not limit Lock and Do: see
+// [WithMaxWait].
 func WithAttempts(n int) LockOption {
 	return func(o *lockOptions) { o.attempts = n }
+}
+
+// WithMaxWait limits how long [Manager.Do] and [Lock.Lock] wait for the lease. Zero means no wait: they try once. Unlike a deadline of the
+// context, it does not limit the work. Without it they wait until their context ends.
+//
+// When the time is up they try a last time, which takes up to Config.OperationTimeout if Redis is silent. If that fails, they return
+// its *QuorumError, which is ErrNotAcquired. [QuorumError.Contended] tells another holder from an outage.
+func WithMaxWait(d time.Duration) LockOption {
+	return func(o *lockOptions) { o.maxWait, o.limitsWait = d, true }
 }
 
 // WithAutoRenew renews the lease in the background, every interval, from its acquisition until Unlock or loss. A third
@@ -80,6 +91,8 @@ func WithFencingToken(counterKey string) LockOption {
 // Tokens grow in the order of the leases, whatever the clocks do, as long as the nodes keep what they have
 // acknowledged: set appendfsync always, and keep out a node that has lost its data. Any two majorities have a node in
 // common, which knows the greater token. A failed acquisition may leave a gap.
+//
+// On one Redis many locks can share a counter. With Redlock each needs its own, or an attempt for a free lock may fail.
 func WithQuorumFencing(counterKey string) LockOption {
 	return func(o *lockOptions) { o.counterKey, o.agreed = counterKey, true }
 }
@@ -109,6 +122,9 @@ func (m *Manager) checkOptions(key string, o *lockOptions) error {
 	}
 	if o.attempts < 1 {
 		return invalid("WithAttempts", o.attempts, "TryLock tries at least once")
+	}
+	if o.maxWait < 0 {
+		return invalid("WithMaxWait", o.maxWait, "it must not be negative: give 0 for no wait, or leave the option out for no limit")
 	}
 	usable := quorum.Validity(o.expiry, 0, m.cfg.DriftFactor)
 	if o.autoRenew && (o.renewEvery < time.Millisecond || o.renewEvery >= usable) {

@@ -134,7 +134,7 @@ func TestOnlyOneWaiterSendsCommands(t *testing.T) {
 	})
 }
 
-// While one of the waiters holds the lease, the next one sends nothing.
+// While one of the waiters holds the lease, the next one makes no attempt.
 func TestNextWaiterKnowsThatTheLeaseIsHeld(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		holder, p := w.instance(t, redlock.Config{}).NewLock("k"), w.instance(t, redlock.Config{})
@@ -153,7 +153,7 @@ func TestNextWaiterKnowsThatTheLeaseIsHeld(t *testing.T) {
 		}
 		before = w.commands()
 		time.Sleep(20 * time.Second)
-		if n := w.commands() - before; n > 0 {
+		if n := w.commands() - before; n > w.looksIn(20*time.Second) {
 			t.Errorf("%d commands while another Lock of the same manager has the lease", n)
 		}
 		mustRelease(t, first)

@@ -16,10 +16,10 @@ import (
 // OperationTimeout at most, or twice as long if it needs a new connection or ends a lock delay. With a lock delay it waits longer
 // for a slow Redis: see Config.OperationTimeout. It is not stopped by the end of ctx.
 //
-// Unlock waits until a majority has confirmed the release. The other nodes have twice the time that the majority took, and
-// 5ms at least, unless they are known to be down. It returns nil if every node confirmed. Otherwise the error is
-//   - a *QuorumError that is not ErrLockLost if a majority confirmed, but a node failed or has not answered. Such a
-//     node is released in the background;
+// Unlock waits for every node that is not known to be down or too slow, but the next holder waits only for a majority. It returns nil if
+// every node confirmed. Otherwise the error is
+//   - a *QuorumError that is not ErrLockLost if a majority confirmed, but a node failed or did not answer within the
+//     OperationTimeout. Such a node is released in the background;
 //   - ErrLockLost if the lease was lost before, or no majority confirmed that it still had the lease;
 //   - ErrInconclusive if the lease is released, but its loss cannot be ruled out, because a reply was lost;
 //   - ErrNotHeld if there is no lease;
@@ -90,8 +90,9 @@ func (l *Lock) release(ctx context.Context, t *term, s state) error {
 		if v.Count(a.node, deleted, a.err) != quorum.Granted || v.Pending() == 0 {
 			return false
 		}
-		undone.limitTime(max(2*time.Since(undone.start), minReleaseTime))
-		return !slices.ContainsFunc(l.m.peers, func(p *peer) bool { return !v.Nodes[p.index].Answered && !p.IsDown() })
+		limit := max(2*time.Since(undone.start), l.m.cfg.OperationTimeout)
+		undone.limitTime(limit)
+		return !slices.ContainsFunc(l.m.peers, func(p *peer) bool { return !v.Nodes[p.index].Answered && p.MayAnswerWithin(limit) })
 	})
 	v.FailUnanswered(func(int) error { return errUnanswered })
 	t.lease.withdrawCreates() // not earlier: a SET that succeeds meanwhile proves that nobody else has the lease
@@ -113,9 +114,6 @@ func (l *Lock) release(ctx context.Context, t *term, s state) error {
 		return nil
 	}
 }
-
-// minReleaseTime is how long the nodes beyond the majority have at least to answer a release.
-const minReleaseTime = 5 * time.Millisecond
 
 // endForRelease ends the term of the Lock as released, and returns it with its last state. With an Observer it also returns
 // how long the lease was held.

@@ -161,7 +161,7 @@ func (s *settler) release(l *lease, answers chan<- bool) {
 		report, _ := wire.ParseReport(v)
 		answered, deleted := err == nil || transport.IsReply(err), report.Result == int64(1)
 		if answered {
-			s.update(l, l.releaseAnswered(i, create, deleted && (create != createPending || s.node.NeverRepeats()), err))
+			s.update(l, l.releaseAnswered(i, create, deleted && (create != createPending || l.stopRepeats(i, s.node)), err))
 		}
 		answers <- answered
 	})

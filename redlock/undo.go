@@ -116,7 +116,7 @@ func (u *undoPhase) OnReply(c *transport.Command, v any, err error) {
 	if c == &u.commands[i] && !c.Repeated() { // before a repeated one the next term may have begun
 		r.nonce = report.Nonce
 	}
-	settled := u.l.releaseAnswered(i, r.create, deleted && (r.create != createPending || p.NeverRepeats()), err)
+	settled := u.l.releaseAnswered(i, r.create, deleted && (r.create != createPending || u.l.stopRepeats(i, p.Node)), err)
 	again := err != nil && !transport.NotExecuted(err) && r.result == keyNotFound
 	overtook := !settled && err == nil && r.stage == releaseSent
 	if deleted {

@@ -17,14 +17,14 @@ func newVotes(nodes int) *votes {
 	return v
 }
 
-// correct corrects the vote of a node by its answer to the release.
-func (v *votes) correct(a answer) {
+// correct corrects the vote of a node by its answer to the release. If it has refused a lease that it had, the reason is whyRefused.
+func (v *votes) correct(a answer, whyRefused error) {
 	deleted, _ := a.value.(bool)
 	switch n := &v.Nodes[a.node]; {
 	case n.Err == nil && transport.IsPermanent(a.err):
 		n.Err = a.err
 	case n.Denied && a.err == nil && deleted:
-		n.Denied, n.Err = false, errOwnKey
+		n.Denied, n.Err = false, whyRefused
 		v.Refused--
 		v.Failed++
 	}

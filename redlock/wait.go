@@ -1,139 +1,212 @@
 package redlock
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"sync"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
-	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// Lock acquires the lease, and waits until ctx ends if another holder has it. It does not poll: the release wakes it,
-// or the end of the holder's TTL. It tries at least once per TTL of this Lock, and once a minute, because the TTL that
-// it knows may be out of date. Where it cannot subscribe to releases (an ACL, a Ring), or while too few nodes answer,
-// it tries every Config.RetryDelay.
+// Lock acquires the lease. If another holder has it, Lock waits until ctx ends, or for as long as [WithMaxWait] allows. The release
+// wakes it, or the end of the holder's TTL. Other libraries do not announce a release, so without [WithLockDelay] it also reads the
+// key's TTL about once a second. It tries at least once per TTL of this Lock, and once a minute. Where it cannot subscribe to releases
+// (an ACL, a Ring), or while too few nodes answer, it tries every Config.RetryDelay. After 5s of an outage it warns: see Config.Logger.
 //
 // Of all Locks of one Manager that wait for one key, only the first sends commands. They acquire the lease in the order
 // in which they came.
 //
-// Lock returns nil if the lease is held. If ctx ends, the error wraps that of ctx and that of the last attempt. It
-// returns ErrClosed if the Manager is closed. Errors that waiting cannot fix are returned at once. Only a
-// refused password is retried first, for the TTL of this Lock, because it may be changing.
+// Lock returns nil if the lease is held. If ctx ends, the error wraps that of ctx and the *QuorumError of the last attempt for this
+// key. It returns ErrClosed if the Manager is closed, and ErrAlreadyHeld inside a [Manager.Do] for the same key. Errors that waiting
+// cannot fix are returned at once. Only a refused password is retried first, for the TTL of this Lock, because it may be changing.
 func (l *Lock) Lock(ctx context.Context) error {
 	if err := l.beginAcquire(ctx); err != nil {
 		return err
 	}
 	defer l.m.endOperation()
-	called := l.reporter.now()
-	select {
-	case l.turn <- struct{}{}:
-		defer func() { <-l.turn }()
-	case <-ctx.Done():
-		return failed("acquire", l.key, ctx.Err())
-	case <-l.m.ctx.Done():
-		return failed("acquire", l.key, ErrClosed)
+	if l.isNestedIn(ctx) {
+		return failed("acquire", l.key, errNested)
 	}
+	w := wait{l: l, ctx: ctx, limited: ctx}
+	if l.opts.limitsWait {
+		var cancel context.CancelFunc
+		w.limited, cancel = context.WithTimeout(ctx, l.opts.maxWait)
+		defer cancel()
+	}
+	called := l.reporter.now()
+	if err := w.takeTurn(); err != nil {
+		return failed("acquire", l.key, err)
+	}
+	defer l.turn.leave()
 	if l.Held() {
 		return failed("acquire", l.key, ErrAlreadyHeld)
 	}
 	l.reporter.begin(called)
-	return l.reporter.refused(l.acquireInTurn(ctx))
+	err := w.acquireInTurn()
+	if err == errWaitOver {
+		err = l.acquireWithinAttempts(ctx, 1)
+	}
+	return l.reporter.refused(err)
+}
+
+// wait is one call of Lock.Lock.
+type wait struct {
+	l   *Lock
+	ctx context.Context
+
+	// limited also ends after WithMaxWait. It ends the pauses but no attempt, so that the caller learns what Redis has answered.
+	limited context.Context
+}
+
+// errWaitOver means that WithMaxWait has ended a pause. One last attempt follows, outside the queue.
+var errWaitOver = errors.New("the wait is over")
+
+// isOver reports whether WithMaxWait has ended the wait, while the caller still wants an answer.
+func (w wait) isOver() bool { return w.limited.Err() != nil && w.ctx.Err() == nil }
+
+// interrupted returns the error for a pause that has ended with stop. The error last is that of the last attempt, or nil.
+func (w wait) interrupted(stop, last error) error {
+	if w.isOver() && !errors.Is(stop, ErrClosed) {
+		return errWaitOver
+	}
+	return interruptedError(w.l.key, stop, last)
+}
+
+// takeTurn waits until no other goroutine acquires on the handle.
+func (w wait) takeTurn() error {
+	for left := w.l.turn.take(); left != nil; left = w.l.turn.take() {
+		select {
+		case <-left:
+		case <-w.limited.Done():
+			if w.isOver() {
+				return ErrBusy
+			}
+			return w.ctx.Err()
+		case <-w.l.m.ctx.Done():
+			return ErrClosed
+		}
+	}
+	return nil
 }
 
 // acquireInTurn waits until all earlier Locks have left the queue, and acquires the lease.
-func (l *Lock) acquireInTurn(ctx context.Context) error {
-	w := l.m.queues.join(l.key)
-	defer l.m.queues.leave(w)
-	if w.ready != alreadyReady {
+func (w wait) acquireInTurn() error {
+	if w.isOver() {
+		return errWaitOver
+	}
+	l := w.l
+	place := l.m.queues.join(l.key)
+	defer l.m.queues.leave(place)
+	if place.ready != alreadyReady {
 		l.reporter.waiting()
 	}
-	select { // thousands of goroutines may wait here, and a larger frame would double their stacks
-	case <-w.ready:
-	case <-ctx.Done():
-		return interruptedError(l.key, ctx.Err(), errInQueue)
+	select { // Thousands of goroutines may wait here, and a larger frame would double their stacks.
+	case <-place.ready:
+	case <-w.limited.Done():
+		return w.interrupted(w.limited.Err(), cmp.Or(place.queue.lastFailure(), errInQueue))
 	case <-l.m.ctx.Done():
 		return failed("acquire", l.key, ErrClosed)
 	}
-	return l.acquireAsFirst(ctx, w.queue)
+	return w.acquireAsFirst(place.queue)
 }
-
-// errInQueue explains why a Lock made no attempt.
-var errInQueue = fmt.Errorf("%w: earlier Locks of this process still wait for it", ErrNotAcquired)
-
-// maxCheckInterval is the longest time between two attempts to acquire a lease that another holder has.
-const maxCheckInterval = time.Minute
 
 // maxQuickCollisions is how many attempts in a row Lock repeats soon because of collisions.
 const maxQuickCollisions = 10
 
 // acquireAsFirst acquires the lease for the first of the queue. It continues with the Watch and the heldUntil that the
 // previous first waiter has left in the queue.
-func (l *Lock) acquireAsFirst(ctx context.Context, q *queue) error {
+func (w wait) acquireAsFirst(q *queue) error {
+	l, began, err := w.l, time.Now(), q.lastFailure()
 	var refusedSince time.Time
-	var err error
 	for collisions := backoff.Collisions(0); ; {
-		if q.watch != nil && !q.heldUntil.IsZero() {
-			wait := min(time.Until(q.heldUntil), l.opts.expiry, maxCheckInterval)
-			q.heldUntil = time.Time{}
-			if stop := q.watch.Wait(ctx, max(wait, 0)); stop != nil {
-				return interruptedError(l.key, stop, err)
-			}
+		if stop := w.awaitRelease(q); stop != nil {
+			return w.interrupted(stop, err)
 		}
-		if err = l.acquireOnce(ctx, q.watch != nil, err); err == nil {
-			q.setHeld(l.ValidUntil())
+		if err = l.acquireOnce(w.ctx, q.watch != nil, err); err == nil {
+			q.setHeld(l)
 			return nil
 		}
-		if isFinal(err) || l.passwordRefusedTooLong(err, &refusedSince) {
+		var failure *QuorumError
+		if isFinal(err) || !errors.As(err, &failure) {
 			return err
 		}
-		l.reporter.waiting()
-		var failure *QuorumError
-		errors.As(err, &failure)
-		var stop error
-		switch {
-		case q.watch == nil: // from now on no release is missed
-			q.watch, q.heldUntil = l.m.Watch(l.key), time.Time{}
-			q.watch.waitSubscribed(ctx)
-			continue
-		case (failure.Contended() || collisions < maxCollisions) && l.collided(ctx, err):
-			if delay := collisions.Next(0, l.m.cfg.RetryDelay); collisions <= maxQuickCollisions {
-				stop = l.m.sleep(ctx, delay)
-			} else { // the contenders have died, and their keys stay until they expire
-				delay = min(l.m.cfg.RetryDelay, maxCheckInterval) << min(collisions-maxQuickCollisions, 10)
-				q.heldUntil = time.Now().Add(min(delay, failure.heldFor))
-			}
-		case failure.Contended():
-			collisions = 0
-			wait := min(failure.heldFor, l.opts.expiry, maxCheckInterval)
-			if ot := l.m.cfg.OperationTimeout; l.m.cfg.RestartGuard && failure.heldFor > l.opts.expiry-ot {
-				wait = min(wait, ot) // the key may be of an attempt that the guard ends, which publishes no release
-			}
-			q.heldUntil = time.Now().Add(wait)
-		default:
-			stop = l.m.sleep(ctx, l.m.retryDelay())
+		l.warnOfOutage(failure, q.recordFailure(failure))
+		if w.isOver() || l.passwordRefusedTooLong(failure, &refusedSince) {
+			return err
 		}
-		if stop != nil {
-			return interruptedError(l.key, stop, err)
+		l.warnOfNesting(began)
+		l.reporter.waiting()
+		if stop := w.prepareNextAttempt(q, failure, &collisions); stop != nil {
+			return w.interrupted(stop, err)
 		}
 	}
 }
 
-// passwordRefusedTooLong reports whether so many nodes have refused the password, for the TTL of the Lock, that nothing
-// can be acquired. Before that the password may just be changing.
-func (l *Lock) passwordRefusedTooLong(err error, since *time.Time) bool {
-	var q *QuorumError
-	refused := 0
-	if errors.As(err, &q) {
-		for _, e := range q.NodeErrors {
-			if transport.IsUnauthenticated(e) {
-				refused++
-			}
+// prepareNextAttempt sleeps until the next attempt is due, or leaves in q.heldUntil how long to wait for a release.
+func (w wait) prepareNextAttempt(q *queue, failure *QuorumError, collisions *backoff.Collisions) (stop error) {
+	l, cfg := w.l, &w.l.m.cfg
+	switch {
+	case q.watch == nil: // From now on no release is missed.
+		q.watch, q.heldUntil = l.m.Watch(l.key), time.Time{}
+		q.watch.waitSubscribed(w.limited)
+	case (failure.Contended() || *collisions < maxCollisions) && l.collided(w.ctx, failure):
+		delay := collisions.Next(0, cfg.RetryDelay)
+		if *collisions <= maxQuickCollisions {
+			return l.m.sleep(w.limited, delay)
+		}
+		// The contenders have died, and their keys stay until they expire.
+		delay = min(cfg.RetryDelay, maxCheckInterval) << min(*collisions-maxQuickCollisions, 10)
+		q.heldUntil = time.Now().Add(min(delay, failure.heldFor))
+	case failure.Contended():
+		*collisions = 0
+		pause := min(failure.heldFor, maxCheckInterval)
+		if cfg.RestartGuard && failure.heldFor > l.opts.expiry-cfg.OperationTimeout {
+			pause = min(pause, cfg.OperationTimeout) // The key may be of an attempt that the guard ends, which publishes no release.
+		}
+		q.heldUntil = time.Now().Add(pause)
+	default:
+		return l.m.sleep(w.limited, l.m.retryDelay())
+	}
+	return nil
+}
+
+const (
+	// maxCheckInterval is the longest time between two attempts to acquire a lease that another holder has.
+	maxCheckInterval = time.Minute
+
+	// minLookInterval is the shortest time between two looks at a key that another library may delete without a notice.
+	minLookInterval = 800 * time.Millisecond
+)
+
+// awaitRelease waits for the notice of a release, until q.heldUntil at most, and meanwhile looks whether the key is gone. It does not
+// look at a lease with a lock delay, because all contenders for that one send notices.
+func (w wait) awaitRelease(q *queue) (stop error) {
+	if q.watch == nil || q.heldUntil.IsZero() {
+		return nil
+	}
+	l := w.l
+	end := earlier(q.heldUntil, time.Now().Add(min(l.opts.expiry, maxCheckInterval)))
+	q.heldUntil = time.Time{}
+	for l.opts.witness == nil {
+		lookAt := time.Now().Add(backoff.Jittered(minLookInterval))
+		if lookAt.After(end) {
+			break
+		}
+		if stop := q.watch.Wait(w.limited, time.Until(lookAt)); stop != nil || time.Now().Before(lookAt) {
+			return stop
+		}
+		if left, _ := l.m.TTL(w.limited, l.key); left == 0 { // After an error, an attempt shows what is wrong.
+			return l.m.checkReady(w.limited)
 		}
 	}
-	if refused == 0 || refused <= len(l.m.peers)-l.m.Quorum() {
+	return q.watch.Wait(w.limited, max(time.Until(end), 0))
+}
+
+// passwordRefusedTooLong reports whether a majority is out of reach for a refused password, and has been for the TTL of the Lock.
+// Before that the password may just be changing.
+func (l *Lock) passwordRefusedTooLong(failure *QuorumError, since *time.Time) bool {
+	if !failure.refusesPassword() {
 		*since = time.Time{}
 		return false
 	}
@@ -141,93 +214,4 @@ func (l *Lock) passwordRefusedTooLong(err error, since *time.Time) bool {
 		*since = time.Now()
 	}
 	return time.Since(*since) >= l.opts.expiry
-}
-
-// queues has a queue for each key for which Locks of a Manager wait. It is safe for concurrent use.
-type queues struct {
-	mu    sync.Mutex
-	byKey map[string]*queue
-}
-
-// queue is the list of the Locks that wait for one key, in the order in which they came. The fields that queues.mu does
-// not guard belong to the first of them.
-type queue struct {
-	key   string
-	head  *waiter // guarded by queues.mu
-	tail  *waiter // guarded by queues.mu
-	watch *Watch  // nil until the first has to wait
-
-	heldUntil time.Time // another holder has the lease until then, unless it releases it
-}
-
-// waiter is a Lock in a queue.
-type waiter struct {
-	queue      *queue
-	prev, next *waiter
-	ready      chan struct{} // closed when the waiter is the first
-}
-
-// join appends a waiter to the queue for key.
-func (qs *queues) join(key string) *waiter {
-	qs.mu.Lock()
-	defer qs.mu.Unlock()
-	if qs.byKey == nil {
-		qs.byKey = make(map[string]*queue)
-	}
-	q := qs.byKey[key]
-	if q == nil {
-		q = &queue{key: key}
-		qs.byKey[key] = q
-	}
-	w := &waiter{queue: q, prev: q.tail}
-	if q.tail == nil {
-		q.head, w.ready = w, alreadyReady
-	} else {
-		q.tail.next, w.ready = w, make(chan struct{})
-	}
-	q.tail = w
-	return w
-}
-
-// alreadyReady is the channel of a waiter that finds the queue empty.
-var alreadyReady = func() chan struct{} {
-	c := make(chan struct{})
-	close(c)
-	return c
-}()
-
-// leave removes w from its queue. If w was the first, the next one becomes the first. The last one closes the Watch.
-func (qs *queues) leave(w *waiter) {
-	q := w.queue
-	qs.mu.Lock()
-	wasFirst := q.head == w
-	if wasFirst {
-		q.head = w.next
-	} else {
-		w.prev.next = w.next
-	}
-	if w.next == nil {
-		q.tail = w.prev
-	} else {
-		w.next.prev = w.prev
-	}
-	if wasFirst && q.head != nil {
-		close(q.head.ready)
-	}
-	empty := q.head == nil
-	if empty {
-		delete(qs.byKey, q.key)
-	}
-	qs.mu.Unlock()
-	if empty && q.watch != nil {
-		q.watch.Close()
-	}
-}
-
-// setHeld tells the next waiter that the lease is held, and until when at the latest.
-func (q *queue) setHeld(until time.Time) {
-	q.heldUntil = until
-	if q.watch != nil {
-		q.watch.resetRaces()
-	}
 }

@@ -79,21 +79,49 @@ func TestWaiterIsWokenByAReleaseOnRealServers(t *testing.T) {
 	})
 }
 
-func TestWaiterSendsNothingWhileItWaits(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, w world) {
-		holder, waiter := w.instance(t, redlock.Config{}).NewLock("k"), w.instance(t, redlock.Config{}).NewLock("k")
-		must.Succeed(t, holder.TryLock(t.Context()))
-		got := startWaiter(t, waiter)
-		time.Sleep(time.Second)
-		synctest.Wait()
-		sent := w.commands()
-		time.Sleep(25 * time.Second)
-		if n := w.commands() - sent; n > 0 {
-			t.Errorf("%d commands within 25s of waiting", n)
+func TestWaiterOnlyLooksAtTheKeyWhileItWaits(t *testing.T) {
+	for _, hasLockDelay := range []bool{false, true} {
+		inVirtualTime(t, func(t *testing.T, w world) {
+			first, second := w.instance(t, redlock.Config{}), w.instance(t, redlock.Config{})
+			holder, waiter, allowed := first.NewLock("k"), second.NewLock("k"), w.looksIn(25*time.Second)
+			if hasLockDelay {
+				holder, _ = delayed(first.Manager)
+				waiter, _ = delayed(second.Manager)
+				allowed = 0
+			}
+			must.Succeed(t, holder.TryLock(t.Context()))
+			got := startWaiter(t, waiter)
+			time.Sleep(time.Second)
+			synctest.Wait()
+			sent := w.commands()
+			time.Sleep(25 * time.Second)
+			if n := w.commands() - sent; n > allowed {
+				t.Errorf("%d commands within 25s of waiting, want %d at most", n, allowed)
+			}
+			mustRelease(t, holder)
+			awaitAcquired(t, got, time.Second)
+		})
+	}
+}
+
+// Such a holder is redsync: it sets the key for 8s, and deletes it without a notice.
+func TestWaiterSoonFollowsAHolderOfAnotherLibrary(t *testing.T) {
+	for _, opts := range [][]redlock.LockOption{nil, {redlock.WithQuorumFencing("fence")}} {
+		for _, holds := range []time.Duration{100 * time.Millisecond, 5 * time.Second} {
+			inVirtualTime(t, func(t *testing.T, w world) {
+				for _, s := range w {
+					must.Succeed(t, s.Set("k", "bm90IG9uZSBvZiBvdXJz=="))
+					s.SetTTL("k", 8*time.Second)
+				}
+				got := startWaiter(t, w.instance(t, redlock.Config{}).NewLock("k", opts...))
+				time.Sleep(holds)
+				for _, s := range w {
+					s.Del("k")
+				}
+				awaitAcquired(t, got, 1250*time.Millisecond)
+			})
 		}
-		mustRelease(t, holder)
-		awaitAcquired(t, got, time.Second)
-	})
+	}
 }
 
 // Each waiter that tries acquires the key on the node where the holder has lost it, and releases it. That must wake nobody.
@@ -111,7 +139,7 @@ func TestWaitersDoNotWakeEachOther(t *testing.T) {
 		synctest.Wait()
 		sent := w.commands()
 		time.Sleep(20 * time.Second)
-		if n := w.commands() - sent; n > 0 {
+		if n := w.commands() - sent; n > len(waiting)*w.looksIn(20*time.Second) {
 			t.Errorf("%d commands within 20s of waiting", n)
 		}
 		released := time.Now()
@@ -134,32 +162,20 @@ func (w world) commands() (n int) {
 	return n
 }
 
-func TestWaiterThatMissesTheReleaseAcquiresWhenTheTTLEnds(t *testing.T) {
-	for name, lose := range map[string]func(*testing.T, world, *redlock.Lock){
-		"deleted without a message": func(_ *testing.T, w world, _ *redlock.Lock) {
-			for _, s := range w {
-				s.Del("k")
-			}
-		},
-		"the holder is gone": func(*testing.T, world, *redlock.Lock) {},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, w world) {
-				cfg := redlock.Config{Expiry: 10 * time.Second}
-				holder, waiter := w.instance(t, cfg), w.instance(t, cfg).NewLock("k")
-				begin := time.Now()
-				l := holder.NewLock("k")
-				must.Succeed(t, l.TryLock(t.Context()))
-				holder.each((*bubble.Link).Cut)
-				got := startWaiter(t, waiter)
-				time.Sleep(3 * time.Second)
-				lose(t, w, l)
-				if d := awaitAcquired(t, got, time.Minute).Sub(begin); d < 10*time.Second || d > 10*time.Second+20*time.Millisecond {
-					t.Errorf("acquired after %v", d)
-				}
-			})
-		})
-	}
+// looksIn returns how many commands a waiter may send in d, to see whether the key is gone.
+func (w world) looksIn(d time.Duration) int { return len(w) * int(d/(800*time.Millisecond)) }
+
+func TestWaiterAcquiresWhenTheTTLOfADeadHolderEnds(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, w world) {
+		cfg := redlock.Config{Expiry: 10 * time.Second}
+		holder, waiter := w.instance(t, cfg), w.instance(t, cfg).NewLock("k")
+		begin := time.Now()
+		must.Succeed(t, holder.NewLock("k").TryLock(t.Context()))
+		holder.each((*bubble.Link).Cut)
+		if d := awaitAcquired(t, startWaiter(t, waiter), time.Minute).Sub(begin); d < 10*time.Second || d > 10*time.Second+20*time.Millisecond {
+			t.Errorf("acquired after %v", d)
+		}
+	})
 }
 
 // releaser is a node that calls a function just before it subscribes.

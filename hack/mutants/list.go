@@ -22,6 +22,9 @@ var mutants = append([]mutant{
 	{"an answer goes to another command of the pipeline", "redlock.TestAnswersOfABatchGoToTheirCommands", "redlock/internal/transport/execute.go", []string{
 		"	_, err = pipe.Exec(ctx)\n",
 		"	_, err = pipe.Exec(ctx)\n	for i := range commands[1:] {\n		commands[i].cmd, commands[i+1].cmd = commands[i+1].cmd, commands[i].cmd\n	}\n"}},
+	{"a repeat sends the arguments that a hook has changed", "test/clients.TestPrefixHookLeavesOneHolder", "redlock/internal/transport/prepare.go", []string{
+		"redis.NewCmd(ctx, slices.Clone(c.args)...)",
+		"redis.NewCmd(ctx, c.args...)"}},
 	{"release by plain DEL", "redlock.TestLateCommandsDoNotTouchTheNextHoldersLease", scripts + "lib/lease.lua", []string{
 		"= own_lease(token)",
 		"= read_lease(), 0"}},

@@ -1,13 +1,12 @@
 package candidate
 
 import (
-	"context"
 	"log/slog"
-	"math"
-	"sync"
 	"time"
 
 	"github.com/go-logr/logr"
+
+	"github.com/ndyakov/go-redlock/internal/warning"
 )
 
 // Warner tells package slog what needs a person, for a program that has given no logger. Such a program would otherwise look like a
@@ -41,7 +40,7 @@ func (w *Warner) RecordAttempt(err error) {
 		w.failingSince = time.Now()
 	}
 	if message := warningFor(err, time.Since(w.failingSince), w.leaseDuration); message != "" {
-		warn(time.Minute, message, w.election, slog.String("error", Explain(err)))
+		warning.Log(time.Minute, message, w.election, slog.String("error", Explain(err)))
 	}
 }
 
@@ -65,7 +64,7 @@ func (w *Warner) RecordEpoch(epoch uint64) {
 		return
 	}
 	if epoch < w.lastEpoch {
-		warn(time.Minute, "The epoch went back, because Redis has lost data: give Redis persistence, or set Volatile for the Manager",
+		warning.Log(time.Minute, "The epoch went back, because Redis has lost data: give Redis persistence, or set Volatile for the Manager",
 			w.election, slog.Uint64("epoch", epoch), slog.Uint64("before", w.lastEpoch))
 	}
 	w.lastEpoch = epoch
@@ -80,42 +79,9 @@ func (t *Term) WarnWithoutEpoch() {
 	const message = "The program asks for an epoch, and gets 0: with a Redlock Manager, set Config.QuorumFencing"
 	c.warnsWithoutEpoch.Do(func() {
 		if c.Logger.IsZero() {
-			warn(never, message, slog.String("lease", c.Election))
+			warning.Log(warning.Never, message, slog.String("lease", c.Election))
 		} else {
 			c.Logger.Info(message)
 		}
 	})
-}
-
-const never time.Duration = math.MaxInt64
-
-// warn writes a message to slog's default logger, unless that logger has had it within repeatAfter.
-func warn(repeatAfter time.Duration, message string, attrs ...slog.Attr) {
-	if logger := slog.Default(); warned.claim(logger, message, repeatAfter) {
-		logger.LogAttrs(context.Background(), slog.LevelWarn, "redlock: "+message, attrs...)
-	}
-}
-
-// warned belongs to the process, as slog's default logger does. So a loop around Lead, or a thousand elections, log no more than one.
-var warned warnings
-
-// warnings records when a logger last had each message.
-type warnings struct {
-	mu       sync.Mutex
-	logger   *slog.Logger
-	loggedAt map[string]time.Time
-}
-
-// claim reports whether the message is due, and then counts it as logged.
-func (w *warnings) claim(logger *slog.Logger, message string, repeatAfter time.Duration) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if logger != w.logger {
-		w.logger, w.loggedAt = logger, make(map[string]time.Time)
-	}
-	if at, wasLogged := w.loggedAt[message]; wasLogged && time.Since(at) < repeatAfter {
-		return false
-	}
-	w.loggedAt[message] = time.Now()
-	return true
 }

@@ -25,18 +25,22 @@ type Command struct {
 	// Again sees each reply before the Handler. If it gives the command a new text and reports true, that is sent instead. May be nil.
 	Again func(c *Command, value wire.Reply, err error) bool
 
-	cmd         *redis.Cmd
-	ttl         *redis.Cmd   // a PTTL, sent right after cmd for the case that cmd is refused; may be nil
-	script      *wire.Script // the script that cmd calls by its digest; nil for a plain command
-	secret      string       // a token, which no error may contain
+	args    []wire.Arg   // The client never gets these: see renderForClient.
+	script  *wire.Script // It is nil unless args calls a script by its digest.
+	keyAt   int8         // This is the index of the first key in args.
+	asksTTL bool
+
+	cmd         *redis.Cmd // The client has got this for the latest send.
+	ttl         *redis.Cmd // This PTTL is sent right after cmd, in case that is refused.
 	unconfirmed error
 	sendContext valueContext // the sender's
 
 	mu        sync.Mutex
 	sent      time.Time // zero: not sent yet, or to be sent again
 	withdrawn bool      // it will never be sent
+	isLast    bool      // StopRepeats was called.
 
-	repeats, maxRepeats uint8 // the sender's, for broken connections
+	repeats, maxRepeats uint8 // The sender counts the repeats after broken connections, and writes repeats under mu.
 }
 
 // Handler gets the reply to a command. OnReply is called once: with the answer, with an error, or with errNotSent
@@ -53,6 +57,25 @@ func (f HandlerFunc) OnReply(c *Command, v any, err error) { f(c, v, err) }
 // Repeated reports whether c was sent again after its connection broke. The earlier copy may have been executed, or still may be.
 // Only the Handler may call it.
 func (c *Command) Repeated() bool { return c.repeats > 0 }
+
+// StopRepeats keeps c from being sent again if its connection breaks. It reports false if that has happened already.
+func (c *Command) StopRepeats() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.isLast = true
+	return c.repeats == 0
+}
+
+// countRepeat reports whether c may be sent once more, and counts that.
+func (c *Command) countRepeat() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.isLast || c.repeats == c.maxRepeats {
+		return false
+	}
+	c.repeats++
+	return true
+}
 
 // reply ends c.
 func (c *Command) reply(value wire.Reply, err error) {

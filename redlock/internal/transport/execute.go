@@ -44,6 +44,9 @@ func (s *sender) execute(commands []*Command, inReserve bool) {
 		s.failUnsent(commands, err)
 		return
 	}
+	for _, c := range commands {
+		c.renderForClient(ctx)
+	}
 	waits := s.ReplicaAcks > 0 && slices.ContainsFunc(commands, func(c *Command) bool { return c.Replicated })
 	if waits || told != "" {
 		s.executeAndCheck(ctx, commands, waits, told)
@@ -51,7 +54,7 @@ func (s *sender) execute(commands []*Command, inReserve bool) {
 	}
 	single, isProcessor := s.client.(Processor)
 	p, isPipeliner := s.client.(pipeliner)
-	if !isProcessor || !isPipeliner || s.clientBatches || len(commands) == 1 && commands[0].ttl == nil {
+	if !isProcessor || !isPipeliner || s.clientBatches || len(commands) == 1 && !commands[0].asksTTL {
 		for _, c := range commands {
 			s.executeOne(ctx, single, c)
 		}
@@ -125,7 +128,7 @@ func (s *sender) failUnsent(commands []*Command, err error) {
 func appendCommands(ctx context.Context, pipe redis.Pipeliner, commands []*Command) {
 	for _, c := range commands {
 		_ = pipe.Process(ctx, noRetry{c.cmd})
-		if c.ttl != nil {
+		if c.asksTTL {
 			_ = pipe.Process(ctx, noRetry{c.ttl})
 		}
 	}
@@ -146,7 +149,7 @@ func (s *sender) executeOne(ctx context.Context, node Processor, c *Command) {
 			s.complete(c, err)
 			return
 		}
-		if err = withoutToken(err, c.secret); err != nil && !errors.Is(err, redis.Nil) && !IsPermanent(err) {
+		if err = withoutToken(err, c.secret()); err != nil && !errors.Is(err, redis.Nil) && !IsPermanent(err) {
 			err = Uncertain(err)
 		}
 		s.deliver(c, v, err)
@@ -154,7 +157,7 @@ func (s *sender) executeOne(ctx context.Context, node Processor, c *Command) {
 	}
 	err := node.Process(ctx, noRetry{c.cmd})
 	s.health.recordRoundTrip(c.sentAt(), err)
-	if c.ttl != nil && errors.Is(c.cmd.Err(), redis.Nil) {
+	if c.asksTTL && errors.Is(c.cmd.Err(), redis.Nil) {
 		_ = node.Process(ctx, noRetry{c.ttl})
 	}
 	s.complete(c, err)
@@ -169,13 +172,10 @@ func (s *sender) complete(c *Command, batchErr error) {
 	}
 	switch {
 	case c.script != nil && hasCode(err, "NOSCRIPT"):
-		c.cmd, c.script = evalCommand(c.script, c.cmd), nil
+		c.useScriptText()
 	case c.NeedsInfo && hasCode(err, wire.NoInfo):
 		s.recordInfoRefusal()
-		c.cmd.SetErr(nil)
 	case err != nil && isBrokenConnection(err) && s.takeRepeat(c, err):
-		c.cmd.SetVal(nil)
-		c.cmd.SetErr(nil)
 	default:
 		s.deliver(c, v, err)
 		return
@@ -206,7 +206,7 @@ func (s *sender) deliver(c *Command, v any, err error) {
 		if isDemoted(err) {
 			s.discardIdle()
 		}
-		err = withoutToken(err, c.secret)
+		err = withoutToken(err, c.secret())
 	}
 	if c.Again != nil && c.Again(c, v, err) {
 		c.markUnsent()

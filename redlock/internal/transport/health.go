@@ -59,8 +59,10 @@ func (h *health) recordResult(isAnswer bool) {
 	}
 }
 
-// IsDown reports whether the last command failed without an answer, or the node has answered nothing for the Timeout.
-func (n *Node) IsDown() bool {
+// MayAnswerWithin reports whether it is worth waiting that long for the node. It is not if its last command failed without an answer, if
+// it has answered nothing for the Timeout, or if its recent answers took longer.
+func (n *Node) MayAnswerWithin(limit time.Duration) bool {
 	since := n.health.silentSince.Load()
-	return since != nil && time.Since(*since) >= n.Timeout
+	isDown := since != nil && time.Since(*since) >= n.Timeout
+	return !isDown && time.Duration(n.health.slowest.Load()) < limit
 }

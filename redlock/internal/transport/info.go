@@ -76,8 +76,8 @@ func (s *sender) tellInfo(ctx context.Context, commands []*Command) (told string
 		}
 	}
 	for _, c := range commands {
-		if args := c.cmd.Args(); c.NeedsInfo {
-			args[len(args)-1] = argument
+		if c.NeedsInfo {
+			c.args[len(c.args)-1] = argument
 		}
 	}
 	return told, nil

@@ -46,7 +46,6 @@ type Node struct {
 	Options
 	client   Client
 	cluster  clusterClient // nil for other clients
-	tls      bool          // see usesTLS
 	contexts *sendContexts
 	sender   *sender
 	health   health
@@ -60,7 +59,7 @@ type Node struct {
 
 // New returns a Node that uses client.
 func New(client Client, o Options) *Node {
-	n := &Node{Options: o, client: client, tls: usesTLS(client), contexts: newSendContexts(o.Timeout)}
+	n := &Node{Options: o, client: client, contexts: newSendContexts(o.Timeout)}
 	n.cluster, _ = client.(clusterClient)
 	n.sender = n.newSender()
 	return n
@@ -164,9 +163,6 @@ func (n *Node) CanProcess() bool {
 	return ok
 }
 
-// NeverRepeats reports whether no write is ever repeated, by the client or by the sender.
-func (n *Node) NeverRepeats() bool { return n.CanProcess() && !n.tls }
-
 // SentOnce reports whether the reply to c is that of its only copy. Only the Handler of c may call it.
 func (n *Node) SentOnce(c *Command) bool { return n.CanProcess() && !c.Repeated() }
 
@@ -175,9 +171,7 @@ func (n *Node) SentOnce(c *Command) bool { return n.CanProcess() && !c.Repeated(
 // neither renewed nor released. The script names the key of the lease, because proxies and Clusters choose the server
 // by it, and ACLs check it.
 func (n *Node) CheckScripts(ctx context.Context, key any, then func(err error)) {
-	c := &Command{Ctx: ctx}
-	c.cmd = redis.NewCmd(ctx, "EVAL", "return 1", 1, key)
-	c.cmd.SetFirstKeyPos(3)
+	c := &Command{Ctx: ctx, args: []wire.Arg{"EVAL", "return 1", 1, key}, keyAt: scriptKeysAt}
 	c.Handler = HandlerFunc(func(_ *Command, _ any, err error) {
 		switch {
 		case err == nil:

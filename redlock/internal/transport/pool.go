@@ -19,39 +19,34 @@ const (
 	discardInterval = time.Second
 )
 
-// usesTLS reports whether a client has TLS in its options. Its pool then does not notice that a server has closed a connection.
-func usesTLS(client Client) bool {
-	switch c := client.(type) {
-	case *redis.Client:
-		return c.Options().TLSConfig != nil
-	case *redis.ClusterClient:
-		return c.Options().TLSConfig != nil
-	default:
-		return false
-	}
-}
-
-// takeRepeat reports whether c, whose connection broke, may try another one. With TLS it was probably closed while it was idle, and
-// so were the others: c may try each of them, and a new one.
+// takeRepeat reports whether c, whose connection broke, may try another one. A pool does not notice that a server has closed a TLS
+// connection, nor that a NAT has forgotten one while the process was frozen. So the connection has probably died while it was idle,
+// and so have the others: c may try each of them, and a new one.
 func (s *sender) takeRepeat(c *Command, err error) bool {
 	switch {
 	case c.Repeated():
-	case s.tls && s.pooled != nil && isClosedByPeer(err):
-		single, pipelined := idleConnections(s.pooled)
+	case isClosedByPeer(err):
+		single, pipelined := s.idleConnections()
 		c.maxRepeats = uint8(max(single, pipelined)) + 1
 	case c.Retryable:
 		c.maxRepeats = 1
 	}
-	if c.repeats == c.maxRepeats {
-		return false
-	}
-	c.repeats++
-	return true
+	return c.countRepeat()
 }
 
-// idleConnections counts them in the two pools of c, up to maxStale.
-func idleConnections(c *redis.Client) (single, pipelined uint32) {
-	stats := *c.PoolStats()
+// poolOwner is a client that counts its connections. A wrapper that embeds a client of go-redis is one too.
+type poolOwner interface{ PoolStats() *redis.PoolStats }
+
+// idleConnections counts them in the two pools of the client, up to maxStale.
+func (s *sender) idleConnections() (single, pipelined uint32) {
+	owner, isKnown := s.client.(poolOwner)
+	if s.pooled != nil {
+		owner, isKnown = s.pooled, true
+	}
+	if !isKnown {
+		return 0, 0
+	}
+	stats := *owner.PoolStats()
 	return min(stats.IdleConns, maxStale), min(PipelinePool(stats).IdleConns, maxStale)
 }
 
@@ -76,7 +71,7 @@ func (s *sender) discardIdle() {
 	}
 	ctx, cancel := context.WithTimeout(s.contexts.parent, s.Timeout/4) // a reply waits, and an empty pool would dial
 	defer cancel()
-	single, pipelined := idleConnections(s.pooled)
+	single, pipelined := s.idleConnections()
 	for range single {
 		_ = s.pooled.Process(ctx, noRetry{redis.NewCmd(ctx, "PING", unencodable{})})
 	}

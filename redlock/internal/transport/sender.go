@@ -205,7 +205,7 @@ func (s *sender) next(b *batch) bool {
 			continue
 		}
 		b.commands = append(b.commands, c)
-		bytes += sizeOf(c.cmd)
+		bytes += c.size()
 	}
 	s.lastStart, b.inReserve = b.sent, s.inFlight > max(s.capacity-reserve, 1)
 	s.batching.Store(len(b.commands) > 1)
@@ -289,14 +289,4 @@ func (q *commandQueue) pop() *Command {
 		q.items, q.head = q.items[:0], 0
 	}
 	return c
-}
-
-// sizeOf returns about how many bytes a command is long.
-func sizeOf(cmd *redis.Cmd) (n int) {
-	for _, a := range cmd.Args() {
-		if s, ok := a.(string); ok {
-			n += len(s)
-		}
-	}
-	return n
 }
