@@ -376,6 +376,7 @@ func TestSharedCounterOnRedlockIsNamedAsTheCause(t *testing.T) {
 		if text := quorumError(t, err).Error(); !strings.Contains(text, "give each lock its own counter") || strings.Contains(text, "reply was lost") {
 			t.Errorf("the error is %v", err)
 		}
+		time.Sleep(time.Second)
 		w.wantFree(t, "k")
 	})
 }

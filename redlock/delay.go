@@ -75,21 +75,21 @@ func (a *acquisition) addDelay(q *QuorumError) {
 
 // prepareDelayed makes c a call of the script with the lock delay of l.
 func (l *lease) prepareDelayed(c *transport.Command, script *wire.Script, args ...wire.Arg) {
-	l.witness.prepare(c, script, l.ttl, l.entry.String(), l.exchange, args...)
+	l.witness.prepare(c, script, l.lock.opts.expiry, l.entry.String(), l.exchange, args...)
 }
 
 // prepareRenewal makes c the renewal of l for a TTL of ms. With a lock delay it sets the timer as well.
 func (l *lease) prepareRenewal(c *transport.Command, ms wire.Arg, timer time.Duration) {
 	if term := l.exchange.request().Copy; term != nil {
-		l.witness.prepare(c, wire.RenewCopy, l.ttl, "", l.exchange, l.tokenArg, ms, term.Epoch)
+		l.witness.prepare(c, wire.RenewCopy, l.lock.opts.expiry, "", l.exchange, l.tokenArg, ms, term.Epoch)
 		return
 	}
 	c.Replicated = true
 	if !l.witness.mayRecord(c.Node) {
-		c.CallScript(wire.Renew, []wire.Arg{l.keyArg}, l.tokenArg, ms)
+		c.CallScript(wire.Renew, []wire.Arg{l.lock.keyArg}, l.tokenArg, ms)
 		return
 	}
-	keys, timerMS := []wire.Arg{l.keyArg, l.witness.keys[wire.TimerKey]}, wire.Milliseconds(wire.TimerKeep+timer)
+	keys, timerMS := []wire.Arg{l.lock.keyArg, l.witness.keys[wire.TimerKey]}, wire.Milliseconds(wire.TimerKeep+timer)
 	c.CallScript(wire.Renew, keys, l.tokenArg, ms, timerMS)
 	c.Again = l.renewWithoutTimer
 }
@@ -103,7 +103,7 @@ func (l *lease) renewWithoutTimer(c *transport.Command, _ wire.Reply, err error)
 		return false
 	}
 	c.Again = nil
-	c.CallScript(wire.Renew, []wire.Arg{l.keyArg}, c.ScriptArgs()[:2]...)
+	c.CallScript(wire.Renew, []wire.Arg{l.lock.keyArg}, c.ScriptArgs()[:2]...)
 	return true
 }
 

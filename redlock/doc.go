@@ -4,12 +4,12 @@
 // Most programs need ten names:
 //
 //   - [NewSingle] or [NewRedlock] makes a Manager from your clients and a [Config].
-//   - [Manager.Do] runs a function under a lease, and renews and releases the lease for you.
+//   - [Manager.Do] runs a function under a lease, and renews and releases the lease for you. [WithMaxWait] limits its wait.
 //   - [Manager.NewLock] makes a handle to do that yourself, with [Lock.TryLock], [Lock.Context] and [Lock.Unlock].
 //   - [WithAutoRenew] keeps the lease, and [WithQuorumFencing] numbers it, so that a database can refuse a former holder.
 //
 // For a leader, a cron job or a controller, begin with the packages election, cronjob or redlockctrl. Package connect makes a
-// Manager from an address. The guide is docs/elections.md#locks.
+// Manager from an address. The guide is docs/locks.md.
 //
 // # A lease
 //
@@ -31,7 +31,7 @@
 //
 // Acquire: [Lock.TryLock] sends SET key token NX PX ttl to all nodes at once. The lease is held if a majority grants it
 // and TTL - elapsed - drift is positive; [Lock.ValidUntil] returns the end of this time. Otherwise the commands are undone
-// on every node in the background. [Lock.Lock] also waits for the lease. It does not poll: the release wakes it.
+// on every node in the background. [Lock.Lock] also waits for the lease. The release wakes it.
 //
 // Hold: [Lock.Extend] and [WithAutoRenew] renew the lease. If too few nodes answer, automatic renewal tries again while the
 // lease is valid.
@@ -51,11 +51,11 @@
 //   - [ErrLockLost]: the lease has ended, and another client may have it. Stop the work. Whichever call finds that Redis no longer has
 //     the lease, the lease ends at once.
 //   - [ErrInconclusive]: too few nodes answered to tell. Try again while [Lock.Held] is true.
-//   - [ErrNotHeld], [ErrAlreadyHeld] and [ErrBusy]: this handle holds no lease, holds one already, or is acquiring one. A Lock is not
-//     reentrant, so use a handle for each piece of work.
+//   - [ErrNotHeld], [ErrAlreadyHeld] and [ErrBusy]: this handle holds no lease, holds one already, or is acquiring one. Use a handle
+//     for each piece of work. Locks are not reentrant, so Do inside Do for the same key returns ErrAlreadyHeld too.
 //   - [ErrClosed]: the Manager is closed.
 //
-// [Lock.Unlock] can return an error although it has released the lease: a majority has confirmed, but another node failed or was slow.
+// [Lock.Unlock] can return an error although it has released the lease: a majority has confirmed, but another node has failed.
 // That node is released in the background, and its key expires in any case. Only ErrLockLost and ErrInconclusive from Unlock mean that
 // another client may have held the lease before your work was done.
 //

@@ -20,8 +20,7 @@ type acquisition struct {
 	floor  uint64
 	askTTL bool
 
-	grants      []grant // by node
-	singleGrant [1]grant
+	grants []grant // by node
 
 	mu           sync.Mutex
 	received     []answer     // so far, if a fencing token has to be agreed
@@ -33,9 +32,7 @@ func (l *Lock) sendAcquisition(ctx context.Context, t *term, floor uint64, askTT
 	m := l.m
 	a := &acquisition{l: l, t: t, floor: floor, askTTL: askTTL}
 	a.init(m, l.timeout())
-	if a.grants = a.singleGrant[:]; len(m.peers) != 1 {
-		a.grants = make([]grant, len(m.peers))
-	}
+	a.grants = make([]grant, len(m.peers))
 	for i := range m.peers {
 		c := a.command(ctx, i, a)
 		a.prepare(c)

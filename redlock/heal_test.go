@@ -41,3 +41,24 @@ func TestLeaseThatNoNodeConfirmsIsNotHealed(t *testing.T) {
 		w.wantFree(t, "k")
 	})
 }
+
+// The third node has refused the lease, and no renewal has put it there yet.
+func TestEmptyNodeCanEndATermBeforeItsFirstRenewal(t *testing.T) {
+	for _, isRenewed := range []bool{false, true} {
+		inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
+			must.Succeed(t, w[2].Set("k", "a contender"))
+			l := w.instance(t, redlock.Config{}).NewLock("k", redlock.WithAutoRenew(time.Second))
+			must.Succeed(t, l.TryLock(t.Context()))
+			time.Sleep(time.Millisecond)
+			w[2].Del("k")
+			if isRenewed {
+				time.Sleep(1500 * time.Millisecond)
+			}
+			w[0].FlushAll()
+			time.Sleep(5 * time.Second)
+			if l.Held() != isRenewed {
+				t.Errorf("renewed before: %v; held: %v", isRenewed, l.Held())
+			}
+		})
+	}
+}

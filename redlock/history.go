@@ -48,7 +48,7 @@ type Term struct {
 func (l *Lock) SetEndReason(reason EndReason) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.term.reason = reason
+	l.latestTerm().reason = reason
 }
 
 // historyEntry is the entry of one lease. A nil *historyEntry stands for none.
@@ -87,7 +87,7 @@ func (t *term) recordEnd() {
 		reason = EndExpired
 	case t.reason == EndUnhealthy:
 		reason = EndUnhealthy
-	case t.reason == EndSteppedDown || t.request.made:
+	case t.reason == EndSteppedDown || t.request.isSet:
 		reason = EndSteppedDown
 	}
 	e := *t.lease.entry.Load()

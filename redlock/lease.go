@@ -13,34 +13,31 @@ import (
 // lease records what was sent to the nodes under one token, and so what may still arrive there. It is safe for
 // concurrent use.
 type lease struct {
-	key   string
-	token string
+	lock     *Lock
+	token    string
+	tokenArg wire.Arg // This is the token as an argument of commands.
 
-	witness  *Witness      // nil without a lock delay
-	ttl      time.Duration // of the Lock
-	exchange *exchange     // likewise
-
-	keyArg, channelArg, tokenArg any // the key, the release channel and the token, as arguments of commands
+	witness  *Witness  // nil without a lock delay
+	exchange *exchange // likewise
 
 	entry  *historyEntry // nil without WithIdentity
 	stores atomic.Uint64 // calls of Lock.Store
 
 	mu               sync.Mutex
 	nodes            []leaseOnNode // by node
-	single           [1]leaseOnNode
-	noticeSuppressed bool // its release is not published
+	noticeSuppressed bool          // its release is not published
 }
 
 // leaseOnNode is what a lease may have left on one node.
 type leaseOnNode struct {
 	createCommand *transport.Command // the latest SET that creates the key; nil when it is answered
 	create        createState        // of that command
+	guardPassed   bool               // Config.RestartGuard accepted the node since it was sent
 	lostCreates   int                // earlier ones that counted as lost on the way, and may still be executed
 	sentAt        boottime.Instant   // when it was sent
 	ttl           time.Duration      // of the key that it creates
 	onAnswered    func()             // called once when it is answered
 	answered      int                // number of such commands that are answered
-	guardPassed   bool               // Config.RestartGuard accepted the node since then
 	expiry        boottime.Instant   // when everything that was sent so far must have expired
 }
 
@@ -55,13 +52,9 @@ const (
 )
 
 func newLease(lock *Lock, n int) *lease {
-	l := &lease{key: lock.key, keyArg: lock.keyArg, channelArg: lock.channelArg, token: wire.NewToken()}
-	l.tokenArg, l.witness, l.ttl = l.token, lock.opts.witness, lock.opts.expiry
+	l := &lease{lock: lock, nodes: make([]leaseOnNode, n), token: wire.NewToken()}
+	l.tokenArg, l.witness = l.token, lock.opts.witness
 	l.exchange, l.entry = lock.exchange, newHistoryEntry(lock.opts.identity, lock.exchange.request().Copy)
-	l.nodes = l.single[:]
-	if n != 1 {
-		l.nodes = make([]leaseOnNode, n)
-	}
 	return l
 }
 
@@ -218,7 +211,7 @@ func (l *lease) noticeChannel() any {
 	if l.noticeSuppressed {
 		return ""
 	}
-	return l.channelArg
+	return l.lock.channelArg
 }
 
 // createState returns the state of the latest command that creates the key on node i.

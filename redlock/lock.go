@@ -23,7 +23,7 @@ type Lock struct {
 	turn turn
 
 	mu   sync.Mutex // guards term and its fields; never held while waiting for the network
-	term *term      // the latest, which may have ended
+	term *term      // It is the latest, which may have ended. It is nil until somebody needs one: see latestTerm.
 }
 
 // Key returns the key of the lease.
@@ -32,8 +32,10 @@ func (l *Lock) Key() string { return l.key }
 // Held reports whether the lease is held at this moment. It compares clocks, so it is right even in the first call
 // after the process was stopped or suspended.
 func (l *Lock) Held() bool {
-	_, s := l.current()
-	return s == held
+	l.mu.Lock()
+	t := l.term
+	l.mu.Unlock()
+	return t != nil && l.refreshState(t) == held
 }
 
 // ValidUntil returns the end of the validity of the lease: its TTL less the allowance for clock drift. It returns the
@@ -54,6 +56,9 @@ func (l *Lock) ValidUntil() time.Time {
 func (l *Lock) FencingToken() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.term == nil {
+		return 0
+	}
 	return l.term.fence
 }
 
@@ -62,7 +67,9 @@ func (l *Lock) FencingToken() uint64 {
 // the channel. Each lease has its own channel. Before the first acquisition Lost returns that of the first lease.
 func (l *Lock) Lost() <-chan struct{} {
 	t, _ := l.current()
-	return t.lost
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return t.lost.channel()
 }
 
 // Err returns why the latest lease ended: an error that is ErrLockLost if it was lost, and ErrNotHeld if it was

@@ -42,6 +42,8 @@ type Manager struct {
 	admitted  chan struct{} // see Witness.admit
 	events    *eventQueue   // nil without an Observer
 
+	doneChannels sync.Pool // It has empty channels for phase.done.
+
 	ctx    context.Context // ends when Close begins
 	cancel context.CancelFunc
 
@@ -126,6 +128,7 @@ func newManager(cfg Config, nodes []Node) (*Manager, error) {
 		}
 	}
 	m := &Manager{cfg: cfg, idle: make(chan struct{}), admitted: make(chan struct{}, maxAdmitted)}
+	m.doneChannels.New = func() any { return make(chan struct{}, 1) }
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	if cfg.Observer != nil {
 		m.events = &eventQueue{m: m, observer: cfg.Observer}
@@ -158,7 +161,6 @@ func (m *Manager) Validity(ttl time.Duration) time.Duration {
 func (m *Manager) NewLock(key string, opts ...LockOption) *Lock {
 	l := &Lock{m: m, key: key, keyArg: key}
 	l.reporter = m.newReporter(key)
-	l.term = &term{l: l, lost: make(chan struct{})}
 	l.channelArg = wire.ReleaseChannel(key)
 	l.opts.expiry, l.opts.attempts = m.cfg.Expiry, m.cfg.Attempts
 	for i, o := range opts {

@@ -24,11 +24,13 @@ import (
 //
 // Give a Cluster client itself, and not its auto-pipelining client, which cannot reload the state.
 //
-// Clients are used as they are, with their hooks, limits and timeouts, and are never closed. Hooks get
-// commands that share a round trip as one pipeline. Only for a single command do they get the values of the caller's
-// context. Config.OperationTimeout bounds the wait of an operation, but the client may wait longer: then the command keeps a
-// goroutine and a connection. Set a ReadTimeout, or ContextTimeoutEnabled. Leases need connections, so do not share a client with
-// blocking commands that take the whole pool.
+// Clients are used as they are, with their hooks, limits and timeouts, and are never closed. Config.OperationTimeout bounds
+// the wait of an operation, but the client may wait longer: then the command keeps a goroutine and a connection. Set a ReadTimeout, or
+// ContextTimeoutEnabled. Leases need connections, so do not share a client with blocking commands that take the whole pool.
+//
+// Hooks get commands that share a round trip as one pipeline, without the values of any caller's context. So a hook that takes a
+// tenant's prefix for keys from the context gives a lease two holders: put the tenant into the key instead. A fixed prefix works. To
+// trace a lock, put a span around the call. See docs/locks.md#hooks-of-your-client.
 type Node interface {
 	SetNX(ctx context.Context, key string, value any, expiration time.Duration) *redis.BoolCmd
 	Eval(ctx context.Context, script string, keys []string, args ...any) *redis.Cmd

@@ -24,11 +24,8 @@ type phase struct {
 	early       []answer          // those that came before collect was called
 	take        func(answer) bool // the collector's; nil before collect is called
 	collected   bool              // the collector needs no more answers
-	done        chan struct{}     // closed when collected is set, so that the collector is woken once and not by every answer
+	done        chan struct{}     // gets a token when collected is set, so that the collector is woken once and not by every answer
 	deadline    time.Time         // of the collector
-
-	singleCommand [1]transport.Command // with one node everything is in one piece of memory
-	singleAnswer  [1]answer
 }
 
 // answer is the answer of one node.
@@ -60,10 +57,7 @@ func (ph *phase) init(m *Manager, timeout time.Duration) {
 	ph.m, ph.start, ph.timeout, ph.outstanding = m, time.Now(), timeout, n
 	ph.entry.Handler = ph
 	ph.votes.Init(n)
-	ph.commands, ph.early = ph.singleCommand[:], ph.singleAnswer[:0]
-	if n != 1 {
-		ph.commands = make([]transport.Command, n)
-	}
+	ph.commands = make([]transport.Command, n)
 }
 
 // command returns the command for a node, which the caller still has to fill in. Its reply goes to handler.
@@ -114,7 +108,7 @@ func (ph *phase) count(a answer) {
 func (ph *phase) finish() {
 	ph.collected = true
 	if ph.done != nil {
-		close(ph.done)
+		ph.done <- struct{}{}
 	}
 }
 
@@ -129,6 +123,7 @@ func (ph *phase) collect(ctx context.Context, within time.Duration, take func(an
 	var err error
 	select {
 	case <-ph.done:
+		ph.m.doneChannels.Put(ph.done) // It is empty again, and no second token follows.
 		return nil
 	case <-ctx.Done():
 		err = ctx.Err()
@@ -151,7 +146,7 @@ func (ph *phase) begin(within time.Duration, take func(answer) bool) (enough boo
 			return true
 		}
 	}
-	ph.done = make(chan struct{})
+	ph.done = ph.m.doneChannels.Get().(chan struct{})
 	ph.m.schedule.Set(&ph.entry, earlier(ph.deadline, ph.start.Add(ph.timeout)), 0)
 	return false
 }

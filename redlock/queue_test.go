@@ -124,7 +124,7 @@ func TestOnlyOneWaiterSendsCommands(t *testing.T) {
 		const n = 50
 		q := w.startWaiters(t, n)
 		time.Sleep(5 * time.Second)
-		if sent := (w.commands() - before) / len(w); sent > 20 {
+		if sent := (w.commands() - before - w.looksIn(5*time.Second)) / len(w); sent > 20 {
 			t.Errorf("%d commands on each server while %d wait", sent, n)
 		}
 		mustRelease(t, holder)

@@ -81,31 +81,12 @@ func (s *readingTally) isRequested() bool {
 func (l *Lock) ReleaseRequested() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	t := l.term
-	if t.request.notify == nil {
-		t.request.notify = make(chan struct{})
-		if t.request.made {
-			close(t.request.notify)
-		}
-	}
-	return t.request.notify
-}
-
-// releaseRequest records whether the release of a lease was requested. Its fields are guarded by Lock.mu.
-type releaseRequest struct {
-	made   bool
-	notify chan struct{} // closed if made; nil until ReleaseRequested is called
+	return l.latestTerm().request.channel()
 }
 
 // recordReleaseRequest records that the answer of a node contains a request.
 func (t *term) recordReleaseRequest() {
 	t.l.mu.Lock()
 	defer t.l.mu.Unlock()
-	if t.request.made {
-		return
-	}
-	t.request.made = true
-	if t.request.notify != nil {
-		close(t.request.notify)
-	}
+	t.request.set()
 }

@@ -14,7 +14,7 @@ import (
 func (l *Lock) StopRenewing() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	t := l.term
+	t := l.latestTerm()
 	t.autoRenew = false
 	if r := t.renewal; r != nil && r.automatic {
 		r.finish(t, ErrInconclusive)

@@ -71,7 +71,7 @@ func (s *settler) hasEarlierPending(l *lease) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for earlier := range s.pending {
-		if earlier != l && earlier.key == l.key && earlier.mayExist(s.index) && earlier.sinceExpiry(s.index) < 0 {
+		if earlier != l && earlier.lock.key == l.lock.key && earlier.mayExist(s.index) && earlier.sinceExpiry(s.index) < 0 {
 			return true
 		}
 	}
@@ -99,7 +99,7 @@ func (s *settler) run() {
 func (s *settler) splitByServer(leases []*lease) map[*redis.Client][]*lease {
 	by := make(map[*redis.Client][]*lease)
 	for _, l := range leases {
-		primary := s.node.PrimaryOf(l.key)
+		primary := s.node.PrimaryOf(l.lock.key)
 		by[primary] = append(by[primary], l)
 	}
 	return by

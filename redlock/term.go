@@ -25,7 +25,7 @@ type term struct {
 
 	releaseAt time.Time // of a lost lease with a lock delay, unless Unlock comes first
 
-	lost     chan struct{} // closed on loss
+	lost     signal
 	contexts map[*context.CancelCauseFunc]struct{}
 
 	entry      schedule.Entry  // in the schedule: for the renewal, and for the end of the validity
@@ -37,7 +37,7 @@ type term struct {
 	late       []lateRenewals  // by node; nil if there were none
 
 	metadata replacedMetadata
-	request  releaseRequest
+	request  signal    // Somebody has asked for the release.
 	reason   EndReason // of Lock.SetEndReason
 }
 
@@ -73,9 +73,17 @@ func (t *term) value() string {
 // current returns the latest term and its state, by the clock.
 func (l *Lock) current() (*term, state) {
 	l.mu.Lock()
-	t := l.term
+	t := l.latestTerm()
 	l.mu.Unlock()
 	return t, l.refreshState(t)
+}
+
+// latestTerm returns the latest term, which is an idle one before the first acquisition. The caller holds l.mu.
+func (l *Lock) latestTerm() *term {
+	if l.term == nil {
+		l.term = &term{l: l}
+	}
+	return l.term
 }
 
 // refreshState returns the state of t, which it ends as lost if its validity is over.
@@ -100,11 +108,8 @@ func (l *Lock) hold(t *term, valid time.Duration) bool {
 		return false
 	}
 	t.state = held
-	t.lost = l.term.lost
-	if l.term.state != idle {
-		t.lost = make(chan struct{})
-	} else {
-		t.request = l.term.request
+	if before := l.term; before != nil && before.state == idle {
+		t.lost, t.request = before.lost, before.request
 	}
 	l.term = t
 	t.entry.Handler, t.autoRenew = t, l.opts.autoRenew
@@ -189,7 +194,7 @@ func (t *term) end(s state, why error) bool {
 		r.finish(t, s.cause())
 	}
 	if s == lost {
-		close(t.lost)
+		t.lost.set()
 		t.l.reporter.lost(t)
 	}
 	for cancel := range t.contexts { // functions that are called then have goroutines of their own

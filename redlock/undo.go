@@ -19,12 +19,8 @@ func (m *Manager) undo(ctx context.Context, l *lease, timeout time.Duration) *un
 }
 
 func (m *Manager) release(ctx context.Context, l *lease, timeout time.Duration, where func(node int) bool) *undoPhase {
-	u := &undoPhase{l: l, unfinished: len(m.peers)}
+	u := &undoPhase{l: l, nodes: make([]releaseOnNode, len(m.peers)), unfinished: len(m.peers)}
 	u.init(m, timeout)
-	u.nodes = u.single[:]
-	if u.unfinished != 1 {
-		u.nodes = make([]releaseOnNode, u.unfinished)
-	}
 	u.timeoutEntry.Handler = (*undoTimeout)(u)
 	for i := range m.peers {
 		if where(i) {
@@ -54,7 +50,6 @@ type undoPhase struct {
 
 	mu         sync.Mutex
 	nodes      []releaseOnNode
-	single     [1]releaseOnNode
 	unfinished int
 }
 
@@ -104,7 +99,7 @@ func (l *lease) prepareRelease(c *transport.Command) {
 		l.prepareDelayed(c, wire.Release, l.tokenArg, l.noticeChannel())
 		return
 	}
-	c.CallScript(wire.Release, []any{l.keyArg}, l.tokenArg, l.noticeChannel())
+	c.CallScript(wire.Release, []wire.Arg{l.lock.keyArg}, l.tokenArg, l.noticeChannel())
 }
 
 func (u *undoPhase) OnReply(c *transport.Command, v any, err error) {

@@ -193,7 +193,8 @@ func (w wait) awaitRelease(q *queue) (stop error) {
 		if lookAt.After(end) {
 			break
 		}
-		if stop := q.watch.Wait(w.limited, time.Until(lookAt)); stop != nil || time.Now().Before(lookAt) {
+		stop := q.watch.Wait(w.limited, time.Until(lookAt))
+		if isWoken := q.watch.woken != noRelease || time.Now().Before(lookAt); stop != nil || isWoken {
 			return stop
 		}
 		if left, _ := l.m.TTL(w.limited, l.key); left == 0 { // After an error, an attempt shows what is wrong.

@@ -23,8 +23,8 @@ var mutants = append([]mutant{
 		"	_, err = pipe.Exec(ctx)\n",
 		"	_, err = pipe.Exec(ctx)\n	for i := range commands[1:] {\n		commands[i].cmd, commands[i+1].cmd = commands[i+1].cmd, commands[i].cmd\n	}\n"}},
 	{"a repeat sends the arguments that a hook has changed", "test/clients.TestPrefixHookLeavesOneHolder", "redlock/internal/transport/prepare.go", []string{
-		"redis.NewCmd(ctx, slices.Clone(c.args)...)",
-		"redis.NewCmd(ctx, c.args...)"}},
+		"	cmd.SetFirstKeyPos(int8(len(head)))\n",
+		"	cmd.SetFirstKeyPos(int8(len(head)))\n	c.args = cmd.Args()[len(head):]\n"}},
 	{"release by plain DEL", "redlock.TestLateCommandsDoNotTouchTheNextHoldersLease", scripts + "lib/lease.lua", []string{
 		"= own_lease(token)",
 		"= read_lease(), 0"}},

@@ -5,8 +5,7 @@ import "time"
 // Votes are the answers to a phase in which every node says yes, says no, or fails.
 type Votes struct {
 	Tally
-	Nodes  []Vote
-	single [1]Vote
+	Nodes []Vote
 }
 
 // Vote is the answer of one node.
@@ -18,11 +17,7 @@ type Vote struct {
 }
 
 func (v *Votes) Init(nodes int) {
-	v.Size = nodes
-	v.Nodes = v.single[:]
-	if nodes != 1 {
-		v.Nodes = make([]Vote, nodes)
-	}
+	v.Size, v.Nodes = nodes, make([]Vote, nodes)
 }
 
 // Count adds the answer of a node, and returns the verdict so far. After Close it replaces the failure of that node.

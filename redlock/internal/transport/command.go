@@ -16,31 +16,32 @@ type Command struct {
 	Ctx        context.Context // the caller's: the hooks of the client see its values
 	Node       int             // index of the node, for the Handler
 	Handler    Handler
-	Urgent     bool      // a renewal or a release: it goes before acquisitions
-	Retryable  bool      // a read: it may be sent again over another connection if this one breaks
 	SendBefore time.Time // it is not sent after this time; zero: no limit
-	Replicated bool      // it waits for Options.ReplicaAcks: see Unconfirmed
-	NeedsInfo  bool      // it is a script whose last argument is wire.AskInfo
 
 	// Again sees each reply before the Handler. If it gives the command a new text and reports true, that is sent instead. May be nil.
 	Again func(c *Command, value wire.Reply, err error) bool
 
-	args    []wire.Arg   // The client never gets these: see renderForClient.
-	script  *wire.Script // It is nil unless args calls a script by its digest.
-	keyAt   int8         // This is the index of the first key in args.
+	Urgent     bool // a renewal or a release: it goes before acquisitions
+	Retryable  bool // a read: it may be sent again after any error of its connection
+	Replicated bool // it waits for Options.ReplicaAcks: see Unconfirmed
+	NeedsInfo  bool // it is a script whose last argument is wire.AskInfo
+
+	form    form
 	asksTTL bool
+	keys    uint8 // So many of args are the keys of script.
+	args    []wire.Arg
+	script  *wire.Script
 
 	cmd         *redis.Cmd // The client has got this for the latest send.
 	ttl         *redis.Cmd // This PTTL is sent right after cmd, in case that is refused.
 	unconfirmed error
-	sendContext valueContext // the sender's
 
 	mu        sync.Mutex
-	sent      time.Time // zero: not sent yet, or to be sent again
-	withdrawn bool      // it will never be sent
-	isLast    bool      // StopRepeats was called.
+	withdrawn bool // it will never be sent
+	isLast    bool // StopRepeats was called.
 
-	repeats, maxRepeats uint8 // The sender counts the repeats after broken connections, and writes repeats under mu.
+	repeats, maxRepeats uint8     // The sender counts the repeats after broken connections, and writes repeats under mu.
+	sent                time.Time // zero: not sent yet, or to be sent again
 }
 
 // Handler gets the reply to a command. OnReply is called once: with the answer, with an error, or with errNotSent

@@ -45,7 +45,7 @@ func (s *sender) execute(commands []*Command, inReserve bool) {
 		return
 	}
 	for _, c := range commands {
-		c.renderForClient(ctx)
+		c.render(ctx)
 	}
 	waits := s.ReplicaAcks > 0 && slices.ContainsFunc(commands, func(c *Command) bool { return c.Replicated })
 	if waits || told != "" {
@@ -171,8 +171,8 @@ func (s *sender) complete(c *Command, batchErr error) {
 		err = batchErr // a hook of the client ended the batch without an answer
 	}
 	switch {
-	case c.script != nil && hasCode(err, "NOSCRIPT"):
-		c.useScriptText()
+	case c.form == byDigest && hasCode(err, "NOSCRIPT"):
+		c.form = byText
 	case c.NeedsInfo && hasCode(err, wire.NoInfo):
 		s.recordInfoRefusal()
 	case err != nil && isBrokenConnection(err) && s.takeRepeat(c, err):
@@ -247,12 +247,7 @@ func (s *sendContexts) forBatch(commands []*Command) context.Context {
 	if len(commands) != 1 || commands[0].Ctx == nil {
 		return s.shared
 	}
-	c := commands[0]
-	if c.sendContext.Context != nil { // it is sent again, and the first send may still use that
-		return &valueContext{s.shared, c.Ctx}
-	}
-	c.sendContext = valueContext{s.shared, c.Ctx}
-	return &c.sendContext
+	return &valueContext{s.shared, commands[0].Ctx}
 }
 
 // valueContext is a context with the values of another one as well.

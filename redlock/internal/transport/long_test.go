@@ -17,7 +17,7 @@ func TestQueueFullOfAcquisitionsTakesARenewal(t *testing.T) {
 			s.count("k", time.Time{})
 		}
 		ctx, renewed := context.Background(), make(chan error, 1)
-		c := &Command{Ctx: ctx, args: []wire.Arg{"INCR", "renewal"}, keyAt: 1, Urgent: true}
+		c := &Command{Ctx: ctx, args: []wire.Arg{"INCR", "renewal"}, Urgent: true}
 		c.Handler = HandlerFunc(func(_ *Command, _ any, err error) { renewed <- err })
 		s.Submit(c)
 		s.drain(t)

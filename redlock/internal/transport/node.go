@@ -171,7 +171,7 @@ func (n *Node) SentOnce(c *Command) bool { return n.CanProcess() && !c.Repeated(
 // neither renewed nor released. The script names the key of the lease, because proxies and Clusters choose the server
 // by it, and ACLs check it.
 func (n *Node) CheckScripts(ctx context.Context, key any, then func(err error)) {
-	c := &Command{Ctx: ctx, args: []wire.Arg{"EVAL", "return 1", 1, key}, keyAt: scriptKeysAt}
+	c := &Command{Ctx: ctx, form: byText, script: &wire.Script{Text: "return 1"}, keys: 1, args: []wire.Arg{key}}
 	c.Handler = HandlerFunc(func(_ *Command, _ any, err error) {
 		switch {
 		case err == nil:

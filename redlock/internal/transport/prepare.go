@@ -10,12 +10,19 @@ import (
 	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
-// scriptKeysAt is the index of the first key in the call of a script. The command, the script and the number of keys come before it.
-const scriptKeysAt = 3
+// form says how the arguments of a Command become a command of Redis.
+type form uint8
+
+const (
+	plain    form = iota // The arguments are the whole command, and the last one is its key.
+	setNX                // The arguments are the key, the value and the TTL.
+	byDigest             // The arguments are the keys of a script, and then its other arguments.
+	byText               // This is byDigest for a server that may not know the script.
+)
 
 // SetNX makes c a plain acquisition: SET key value NX PX ttl. The reply is "OK", or nil if the key exists.
 func (c *Command) SetNX(key, value, ttl wire.Arg) {
-	c.args, c.keyAt = []wire.Arg{"SET", key, value, "NX", "PX", ttl}, 1
+	c.form, c.args = setNX, []wire.Arg{key, value, ttl}
 }
 
 // AskTTL makes a SetNX ask for the TTL of the key in the same round trip.
@@ -37,39 +44,46 @@ func (c *Command) TTL(unknown time.Duration) time.Duration {
 }
 
 // Plain makes c a command whose last argument is its key. It needs a client with Process: see Node.CanProcess.
-func (c *Command) Plain(args ...wire.Arg) { c.args, c.keyAt = args, int8(len(args)-1) }
+func (c *Command) Plain(args ...wire.Arg) { c.form, c.args = plain, args }
 
-// CallScript makes c the call of a script by its digest. A first argument that is a string is a token.
+// CallScript makes c the call of a script by its digest. It needs at least one key. A first argument that is a string is a token.
 func (c *Command) CallScript(s *wire.Script, keys []wire.Arg, args ...wire.Arg) {
-	c.args = make([]wire.Arg, 0, scriptKeysAt+len(keys)+len(args))
-	c.args = append(c.args, "EVALSHA", s.Digest, len(keys))
-	c.args = append(c.args, keys...)
-	c.args = append(c.args, args...)
-	c.script, c.keyAt = s, scriptKeysAt
+	c.form, c.script, c.keys, c.args = byDigest, s, uint8(len(keys)), slices.Concat(keys, args)
 }
 
 // ScriptArgs returns the arguments of CallScript that follow the keys.
-func (c *Command) ScriptArgs() []wire.Arg { return c.args[scriptKeysAt+c.args[2].(int):] }
+func (c *Command) ScriptArgs() []wire.Arg { return c.args[c.keys:] }
 
-// useScriptText makes c carry the text of its script in place of the digest.
-func (c *Command) useScriptText() {
-	c.args[0], c.args[1], c.script = "EVAL", c.script.Text, nil
+// render makes what the client gets for one send of c. It never gets c.args, because its hooks may change the arguments in place, for
+// example to put a prefix before each key. A repeat of the changed command would then go to another key.
+func (c *Command) render(ctx context.Context) {
+	switch c.form {
+	case plain:
+		c.cmd = redis.NewCmd(ctx, slices.Clone(c.args)...)
+		c.cmd.SetFirstKeyPos(int8(len(c.args) - 1))
+	case setNX:
+		c.cmd = redis.NewCmd(ctx, "SET", c.args[0], c.args[1], "NX", "PX", c.args[2])
+	case byDigest:
+		c.cmd = c.renderScript(ctx, "EVALSHA", c.script.Digest)
+	case byText:
+		c.cmd = c.renderScript(ctx, "EVAL", c.script.Text)
+	}
+	if c.asksTTL {
+		c.ttl = redis.NewCmd(ctx, "PTTL", c.args[0])
+	}
 }
 
-// renderForClient makes what the client gets for one send of c. The client gets a copy of the arguments, because its hooks may change
-// them in place, for example to put a prefix before each key. A repeat of the changed command would then go to another key.
-func (c *Command) renderForClient(ctx context.Context) {
-	c.cmd = redis.NewCmd(ctx, slices.Clone(c.args)...)
-	c.cmd.SetFirstKeyPos(c.keyAt)
-	if c.asksTTL {
-		c.ttl = redis.NewCmd(ctx, "PTTL", c.args[c.keyAt])
-	}
+func (c *Command) renderScript(ctx context.Context, name, script wire.Arg) *redis.Cmd {
+	head := []wire.Arg{name, script, int(c.keys)}
+	cmd := redis.NewCmd(ctx, slices.Concat(head, c.args)...)
+	cmd.SetFirstKeyPos(int8(len(head)))
+	return cmd
 }
 
 // runOnBasicNode runs c on a Client that has only SetNX and Eval.
 func (c *Command) runOnBasicNode(ctx context.Context, n Client) (wire.Reply, error) {
-	if !c.isScript() {
-		ok, err := n.SetNX(ctx, c.key(), c.args[2], wire.TTL(c.args[5].(int64))).Result()
+	if c.form == setNX {
+		ok, err := n.SetNX(ctx, c.key(), c.args[1], wire.TTL(c.args[2].(int64))).Result()
 		if err == nil && !ok && c.asksTTL {
 			c.ttl = n.Eval(ctx, wire.ReadTTL.Text, []string{c.key()})
 		}
@@ -78,38 +92,39 @@ func (c *Command) runOnBasicNode(ctx context.Context, n Client) (wire.Reply, err
 		}
 		return "OK", nil
 	}
-	text, _ := c.args[1].(string)
-	if c.script != nil {
-		text = c.script.Text
-	}
-	keys := make([]string, c.args[2].(int))
+	keys := make([]string, c.keys)
 	for i := range keys {
-		keys[i], _ = c.args[scriptKeysAt+i].(string)
+		keys[i], _ = c.args[i].(string)
 	}
-	return n.Eval(ctx, text, keys, slices.Clone(c.ScriptArgs())...).Result()
+	return n.Eval(ctx, c.script.Text, keys, slices.Clone(c.ScriptArgs())...).Result()
 }
 
 // key returns the first key of the command. In a Cluster it decides to which server the command goes.
 func (c *Command) key() string {
-	key, _ := c.args[c.keyAt].(string)
+	at := 0
+	if c.form == plain {
+		at = len(c.args) - 1
+	}
+	key, _ := c.args[at].(string)
 	return key
 }
 
 // secret returns the token in the command, which no error may contain, or "".
 func (c *Command) secret() (token string) {
 	switch {
-	case c.args[0] == "SET":
-		token, _ = c.args[2].(string)
-	case c.isScript() && len(c.ScriptArgs()) > 0:
+	case c.form == setNX:
+		token, _ = c.args[1].(string)
+	case c.form != plain && len(c.ScriptArgs()) > 0:
 		token, _ = c.ScriptArgs()[0].(string)
 	}
 	return token
 }
 
-func (c *Command) isScript() bool { return c.args[0] == "EVALSHA" || c.args[0] == "EVAL" }
-
 // size returns about how many bytes the command is long.
 func (c *Command) size() (n int) {
+	if c.form == byText {
+		n = len(c.script.Text)
+	}
 	for _, a := range c.args {
 		if s, ok := a.(string); ok {
 			n += len(s)

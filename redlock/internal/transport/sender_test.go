@@ -100,7 +100,7 @@ func (s *blockedNode) flights() int {
 // count submits an INCR of key, which must be sent before expiry, unless that is zero.
 func (s *blockedNode) count(key string, expiry time.Time) *Command {
 	ctx := context.Background()
-	c := &Command{Ctx: ctx, args: []wire.Arg{"INCR", key}, keyAt: 1, SendBefore: expiry}
+	c := &Command{Ctx: ctx, args: []wire.Arg{"INCR", key}, SendBefore: expiry}
 	replies := s.replies
 	if key == flightKey {
 		replies = s.landed
@@ -224,7 +224,7 @@ func TestUrgentCommandsGoFirst(t *testing.T) {
 		ctx := context.Background()
 		var order []string
 		for _, key := range []string{"a", "b", "URGENT 1", "c", "URGENT 2"} {
-			c := &Command{Ctx: ctx, args: []wire.Arg{"INCR", key}, keyAt: 1, Urgent: key[0] == 'U'}
+			c := &Command{Ctx: ctx, args: []wire.Arg{"INCR", key}, Urgent: key[0] == 'U'}
 			c.Handler = HandlerFunc(func(*Command, any, error) {})
 			s.Submit(c)
 		}
