@@ -38,3 +38,16 @@ func TestContendersExclude(t *testing.T) {
 		must.Succeed(t, b.Unlock(t.Context()))
 	}
 }
+
+func TestRedlocksExcludeWhileANodeIsSilent(t *testing.T) {
+	settings := contender.Settings{Nodes: start(t, servers.RedlockWithASilentNode).Nodes, TTL: 10 * time.Second}
+	for _, name := range contender.Redlocks {
+		a, b := open(t, name, settings).Mutex(name), open(t, name, settings).Mutex(name)
+		must.Succeed(t, a.TryLock(t.Context()))
+		if b.TryLock(t.Context()) == nil {
+			t.Errorf("%s: two hold the same lease", name)
+		}
+		must.Succeed(t, a.Unlock(t.Context()))
+		must.Succeed(t, b.TryLock(t.Context()))
+	}
+}

@@ -4,6 +4,7 @@ package contender
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -28,6 +29,8 @@ const (
 var (
 	// Libraries are compared as locks.
 	Libraries = []string{Ours, Redsync, Redislock, Rueidislock}
+	// Redlocks are the Libraries that can hold a lease on a majority of independent servers.
+	Redlocks = []string{Ours, Redsync}
 	// Candidates are compared in elections.
 	Candidates = []string{OursElection, OursFenced, Etcd, KubeLease}
 )
@@ -35,6 +38,7 @@ var (
 // Settings are the settings of a measurement.
 type Settings struct {
 	Addr  string
+	Nodes []string      // These are the addresses of a Redlock, in the place of Addr. Only go-redlock and redsync can use them.
 	TTL   time.Duration // of every lease
 	Renew time.Duration // how often a leader renews its lease; 0: never
 
@@ -79,4 +83,24 @@ const PoolSize = 100
 
 func dial(s Settings) *redis.Client {
 	return redis.NewClient(&redis.Options{Addr: s.Addr, PoolSize: PoolSize})
+}
+
+// clients has one client for each node.
+type clients []*redis.Client
+
+func dialNodes(s Settings) (all clients) {
+	if len(s.Nodes) == 0 {
+		return clients{dial(s)}
+	}
+	for _, addr := range s.Nodes {
+		all = append(all, dial(Settings{Addr: addr}))
+	}
+	return all
+}
+
+func (all clients) Close() (err error) {
+	for _, c := range all {
+		err = errors.Join(err, c.Close())
+	}
+	return err
 }

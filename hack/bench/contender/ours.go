@@ -1,10 +1,10 @@
 package contender
 
 import (
+	"context"
 	"errors"
 
 	"github.com/go-logr/logr"
-	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -13,20 +13,38 @@ import (
 type ours struct {
 	variant  string // the name of the contender
 	settings Settings
-	client   *redis.Client
+	clients  clients
 	manager  *redlock.Manager
 }
 
 func openOurs(variant string, s Settings) (*ours, error) {
-	client := dial(s)
-	manager, err := redlock.NewWithConfig(redlock.Config{Expiry: s.TTL}, client)
-	if err != nil {
-		return nil, errors.Join(err, client.Close())
+	all := dialNodes(s)
+	var nodes []redlock.Node
+	for _, client := range all {
+		nodes = append(nodes, client)
 	}
-	return &ours{variant, s, client, manager}, nil
+	manager, err := redlock.NewWithConfig(redlock.Config{Expiry: s.TTL}, nodes...)
+	if err != nil {
+		return nil, errors.Join(err, all.Close())
+	}
+	return &ours{variant, s, all, manager}, nil
 }
 
-func (o *ours) Mutex(name string) Mutex { return o.newLock(name) }
+func (o *ours) Mutex(name string) Mutex { return ourMutex{o.newLock(name)} }
+
+// ourMutex counts a release that a majority has confirmed as a success, as redsync does.
+type ourMutex struct{ lock *redlock.Lock }
+
+func (m ourMutex) TryLock(ctx context.Context) error { return m.lock.TryLock(ctx) }
+func (m ourMutex) Lock(ctx context.Context) error    { return m.lock.Lock(ctx) }
+
+func (m ourMutex) Unlock(ctx context.Context) error {
+	err := m.lock.Unlock(ctx)
+	if failure, isOfNodes := err.(*redlock.QuorumError); isOfNodes && failure.Unwrap() == nil {
+		return nil
+	}
+	return err
+}
 
 func (o *ours) newLock(name string) *redlock.Lock {
 	key := "{" + name + "}:lock"
@@ -46,5 +64,5 @@ func (o *ours) newLock(name string) *redlock.Lock {
 
 func (o *ours) Close() error {
 	_ = o.manager.Close() // it fails while commands are in flight, which closing the client ends
-	return o.client.Close()
+	return o.clients.Close()
 }

@@ -6,20 +6,24 @@ import (
 	"time"
 
 	"github.com/go-redsync/redsync/v4"
+	"github.com/go-redsync/redsync/v4/redis"
 	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
-	"github.com/redis/go-redis/v9"
 )
 
 // redsyncSession is redsync with its go-redis adapter. The delay between two attempts is its default, 50 to 250 ms at random.
 type redsyncSession struct {
-	client  *redis.Client
+	clients
 	redsync *redsync.Redsync
 	ttl     time.Duration
 }
 
 func openRedsync(s Settings) Session {
-	client := dial(s)
-	return redsyncSession{client, redsync.New(goredis.NewPool(client)), s.TTL}
+	all := dialNodes(s)
+	var pools []redis.Pool
+	for _, client := range all {
+		pools = append(pools, goredis.NewPool(client))
+	}
+	return redsyncSession{all, redsync.New(pools...), s.TTL}
 }
 
 func (r redsyncSession) Mutex(name string) Mutex {
@@ -29,8 +33,6 @@ func (r redsyncSession) Mutex(name string) Mutex {
 		redsync.WithTries(math.MaxInt32), // Lock waits until its context ends
 	)}
 }
-
-func (r redsyncSession) Close() error { return r.client.Close() }
 
 type redsyncMutex struct{ mutex *redsync.Mutex }
 

@@ -35,6 +35,14 @@ var lockRows = []row{
 	{"commands of a waiter, per second", figure{scenario: "handover-10", metric: "idle commands"}},
 }
 
+var redlockRows = []row{
+	{"lock and unlock", figure{scenario: "redlock-1", metric: "time"}},
+	{"the same, to redsync", figure{scenario: "redlock-1", metric: "to the floor"}},
+	{"the same in 64 goroutines", figure{scenario: "redlock-64", metric: "to the floor"}},
+	{"the same in one goroutine, with one node silent", figure{scenario: "redlock-silent", metric: "to the floor"}},
+	{"bytes allocated for lock and unlock", figure{scenario: "redlock-1", metric: "bytes"}},
+}
+
 var ownRows = []row{
 	{"handover with the lock delay, to one without", figure{"lock-delay", contender.OursDelayed, "handover to plain"}},
 	{"renewal with the lock delay, to one without", figure{"lock-delay", contender.OursDelayed, "renewal to plain"}},
@@ -60,9 +68,10 @@ func (r *Report) pageParts() map[string]string {
 // detailParts returns the generated parts of the page with the details.
 func (r *Report) detailParts() map[string]string {
 	return map[string]string{
-		"locks": r.table(lockRows, contender.Libraries),
-		"own":   r.table(ownRows, []string{contender.Ours}),
-		"runs":  r.runs(),
+		"locks":   r.table(lockRows, contender.Libraries),
+		"redlock": r.table(redlockRows, contender.Redlocks),
+		"own":     r.table(ownRows, []string{contender.Ours}),
+		"runs":    r.runs(),
 	}
 }
 

@@ -35,7 +35,7 @@ func (s *Scenario) Run(ctx context.Context, size Size) (_ *report.Scenario, err 
 	}
 	result := report.Begin(s.Name, s.rounds(size), s.Columns)
 	if s.Turns {
-		if r.shared, err = servers.StartStore(ctx, servers.PlainRedis); err != nil {
+		if r.shared, err = servers.StartStore(ctx, s.storeOf("")); err != nil {
 			return nil, err
 		}
 		defer r.shared.Close()
@@ -71,12 +71,8 @@ func (s *Scenario) Run(ctx context.Context, size Size) (_ *report.Scenario, err 
 func (r *run) measure(ctx context.Context, name string) error {
 	store := r.shared
 	if store == nil {
-		kind := r.Stores[name]
-		if kind == nil {
-			kind = servers.PlainRedis
-		}
 		var err error
-		if store, err = servers.StartStore(ctx, kind); err != nil {
+		if store, err = servers.StartStore(ctx, r.storeOf(name)); err != nil {
 			return err
 		}
 		defer store.Close()
@@ -84,7 +80,7 @@ func (r *run) measure(ctx context.Context, name string) error {
 	}
 	t := r.Task(r.size)
 	t.Contender, t.Count = name, cmp.Or(r.Fewer[name], t.Count)
-	t.Addr, t.Token, t.CAFile, t.ServerPIDs = store.Addr, store.Token, store.CAFile, store.PIDs
+	t.Addr, t.Nodes, t.Token, t.CAFile, t.ServerPIDs = store.Addr, store.Nodes, store.Token, store.CAFile, store.PIDs
 	c, err := r.childFor(ctx, t)
 	var result measure.Result
 	if err == nil {

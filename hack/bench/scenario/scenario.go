@@ -19,11 +19,14 @@ type Scenario struct {
 	Floor      string         // the base of ratios
 	Fewer      map[string]int // the Count of contenders that cannot bear the task's
 
-	// Stores has the servers of the contenders that do not use a servers.PlainRedis. They run for one round of one contender,
+	// Store has the servers of all contenders. The default is a servers.PlainRedis.
+	Store servers.StoreKind
+
+	// Stores has the servers of the contenders that do not use that. They run for one round of one contender,
 	// because even an idle API server would disturb the others.
 	Stores map[string]servers.StoreKind
 
-	// Turns lets the contenders take many short turns on one Redis, in processes that keep running, so that other load on the machine
+	// Turns lets the contenders take many short turns on one Store, in processes that keep running, so that other load on the machine
 	// affects all equally. Otherwise each round starts anew, FullRounds times in a full run and once in a short one.
 	Turns      bool
 	FullRounds int
@@ -53,6 +56,17 @@ func (s *Scenario) rounds(size Size) int {
 		return size.Turns
 	}
 	return pick(size, max(1, s.FullRounds*size.Turns/FullTurns), 1)
+}
+
+func (s *Scenario) storeOf(contender string) servers.StoreKind {
+	switch {
+	case s.Stores[contender] != nil:
+		return s.Stores[contender]
+	case s.Store != nil:
+		return s.Store
+	default:
+		return servers.PlainRedis
+	}
 }
 
 // Chosen returns the contenders of a run.

@@ -27,7 +27,8 @@ const loopback = "127.0.0.1"
 // Store has the servers of a contender. Their data is in a temporary folder.
 type Store struct {
 	Addr          string
-	Token, CAFile string // of an API server
+	Nodes         []string // These are the addresses of a Redlock.
+	Token, CAFile string   // of an API server
 	PIDs          []int
 	Versions      []string // of etcd and kube-apiserver
 
