@@ -46,6 +46,7 @@ var imports = map[string]string{
 	"kubernetes":     "k8s.io/client-go/kubernetes",
 	"klog":           "k8s.io/klog/v2",
 	"metricsserver":  "sigs.k8s.io/controller-runtime/pkg/metrics/server",
+	"http":           "net/http",
 	"log":            "log",
 	"metav1":         "k8s.io/apimachinery/pkg/apis/meta/v1",
 	"rand":           "crypto/rand",

@@ -20,6 +20,11 @@ var (
 	password            string
 
 	manager *redlock.Manager
+
+	tenant string
+	tracer interface {
+		Start(context.Context, string) (context.Context, interface{ End() })
+	}
 )
 
 // The caller's own work.
@@ -28,4 +33,5 @@ func updateOrder(ctx context.Context, id int, fence uint64) error { return nil }
 func run(ctx context.Context, epoch uint64)                       {}
 func report(ctx context.Context) error                            { return nil }
 func workOn(ctx context.Context, shard int, epoch uint64) error   { return nil }
+func pay(ctx context.Context, order string) error                 { return nil }
 func send(ctx context.Context, invoice int) error                 { return nil }
