@@ -33,9 +33,7 @@ func startPairs(ctx context.Context, t Task) (Measurement, error) {
 	}
 	errs := make([]error, t.Count)
 	p.each(func(i int, m contender.Mutex) {
-		for n := 0; n < firstPairs && errs[i] == nil; n++ {
-			errs[i] = pair(ctx, m)
-		}
+		errs[i] = runFirstPairs(ctx, m)
 	})
 	for _, err := range errs {
 		if err != nil { // one of them tells enough
@@ -43,6 +41,17 @@ func startPairs(ctx context.Context, t Task) (Measurement, error) {
 		}
 	}
 	return p, nil
+}
+
+// runFirstPairs returns an error only if no pair succeeds. On Redlock, a late command of redsync can block its own next attempt.
+func runFirstPairs(ctx context.Context, m contender.Mutex) error {
+	err := pair(ctx, m)
+	for range firstPairs - 1 {
+		if pair(ctx, m) == nil {
+			err = nil
+		}
+	}
+	return err
 }
 
 func (p *pairs) each(work func(i int, m contender.Mutex)) {

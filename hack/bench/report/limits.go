@@ -21,7 +21,7 @@ var limits = []limit{
 	{figure: figure{"pairs-64", contender.Ours, "to the floor"}, most: 0.8},
 	{figure: figure{"handover-10", contender.Ours, "p50"}, most: 0.8 * ms},
 	{figure: figure{"handover-10", contender.Ours, "p99"}, most: 10 * ms},
-	{figure: figure{"handover-10", contender.Ours, "idle commands"}, most: 1.3}, // A waiter looks at the key about once a second.
+	{figure: figure{"handover-10", contender.Ours, "idle commands"}, most: 0.2}, // The first of the ten looks at the key about once a second.
 
 	{figure: figure{"elections-led", contender.OursElection, "CPU per second"}, most: 59 * ms},
 	{figure: figure{"elections-led", contender.OursElection, "CPU to plain leases"}, most: 1.5},

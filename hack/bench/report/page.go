@@ -72,8 +72,8 @@ func Read(file string) (*Report, error) {
 	return r, json.Unmarshal(text, r)
 }
 
-// replacedBy returns the scenarios of both reports, in order. next has precedence. Results of different machines or versions
-// cannot be combined.
+// replacedBy returns the scenarios of both reports, in order. next has precedence. Results of different versions cannot be combined,
+// and results of different machines cannot share a table.
 func (r *Report) replacedBy(next *Report, order []string) (*Report, error) {
 	merged := &Report{Environment: next.Environment}
 	for _, name := range order {
@@ -85,14 +85,35 @@ func (r *Report) replacedBy(next *Report, order []string) (*Report, error) {
 			if !r.Environment.comparable(next.Environment) {
 				return nil, fmt.Errorf("%s was measured on %+v, this is %+v: measure all", name, r.Environment, next.Environment)
 			}
+			s.Machine = r.machineOf(name)
 		}
 		merged.Scenarios = append(merged.Scenarios, s)
 	}
-	return merged, nil
+	return merged, merged.checkMachines()
 }
 
 func (e Environment) comparable(other Environment) bool {
-	return e.Machine == other.Machine && e.CPUs == other.CPUs && slices.Equal(e.Versions, other.Versions)
+	return e.CPUs == other.CPUs && slices.Equal(e.Versions, other.Versions)
+}
+
+// checkMachines returns an error if the rows of one table are from different machines.
+func (r *Report) checkMachines() error {
+	for _, table := range [][]row{electionRows, lockRows, redlockRows, ownRows} {
+		first := table[0].scenario
+		for _, row := range table {
+			if a, b := r.machineOf(first), r.machineOf(row.scenario); a != b {
+				return fmt.Errorf("%s was measured on %q, and %s on %q: measure all scenarios of their table", first, a, row.scenario, b)
+			}
+		}
+	}
+	return nil
+}
+
+func (r *Report) machineOf(scenario string) string {
+	if s := r.scenario(scenario); s != nil && s.Machine != "" {
+		return s.Machine
+	}
+	return r.Environment.Machine
 }
 
 func replacePart(page, mark, part string) (string, error) {

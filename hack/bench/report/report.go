@@ -19,6 +19,7 @@ type Report struct {
 type Scenario struct {
 	Name       string
 	Date       string
+	Machine    string `json:",omitempty"` // It is empty for the machine of the Report.
 	Load       string // average of the machine before, of one minute
 	Rounds     int
 	Servers    []string `json:",omitempty"` // the versions of etcd and kube-apiserver, which other scenarios do not need

@@ -154,9 +154,13 @@ func TestPageKeepsWhatWasNotMeasuredAgain(t *testing.T) {
 	if want := []string{"a1", "b2", "c2"}; !slices.Equal(got, want) {
 		t.Errorf("the page shows %v, want %v", got, want)
 	}
-	next := one(2, "b")
+	shown, next := one(1, "pairs-1", "pairs-64"), one(2, "pairs-1")
 	next.Environment.Machine = "another"
-	if _, err := shown.replacedBy(next, []string{"a", "b"}); err == nil {
+	if _, err := shown.replacedBy(next, []string{"pairs-1", "pairs-64"}); err == nil {
 		t.Error("results of two machines stand side by side")
+	}
+	merged, err = one(1, "a").replacedBy(next, []string{"a", "pairs-1"})
+	if err != nil || merged.machineOf("a") != "this" || merged.machineOf("pairs-1") != "another" {
+		t.Errorf("another table does not keep its machine: %v", err)
 	}
 }

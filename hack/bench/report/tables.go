@@ -87,7 +87,7 @@ func (r *Report) table(rows []row, contenders []string) string {
 	return text
 }
 
-// machine says where the scenarios were measured.
+// machine says where the elections were measured.
 func (r *Report) machine() string {
 	var versions, servers []string
 	for _, v := range r.Environment.Versions {
@@ -98,14 +98,15 @@ func (r *Report) machine() string {
 	}
 	slices.Sort(servers)
 	versions = append(versions, slices.Compact(servers)...)
-	return fmt.Sprintf("Machine: %s, %d cores. Versions: %s.\n", r.Environment.Machine, r.Environment.CPUs, strings.Join(versions, ", "))
+	machine := r.machineOf(electionRows[0].scenario)
+	return fmt.Sprintf("Machine: %s, %d cores. Versions: %s.\n", machine, r.Environment.CPUs, strings.Join(versions, ", "))
 }
 
-// runs says when each scenario was measured.
+// runs says when and where each scenario was measured.
 func (r *Report) runs() string {
-	table := line("scenario", "date", "rounds", "load average before") + line("---", "---", "---:", "---:")
+	table := line("scenario", "date", "machine", "rounds", "load average before") + line("---", "---", "---", "---:", "---:")
 	for _, s := range r.Scenarios {
-		table += line("`"+s.Name+"`", s.Date, fmt.Sprint(s.Rounds), s.Load)
+		table += line("`"+s.Name+"`", s.Date, r.machineOf(s.Name), fmt.Sprint(s.Rounds), s.Load)
 	}
 	return table
 }
