@@ -83,15 +83,15 @@ func (c *Client) TryWrite(ctx context.Context, over *coordinationv1.Lease, lease
 	next := over.DeepCopy()
 	// The version makes each value new. A write that changes nothing would not reach etcd.
 	metav1.SetMetaDataAnnotation(&next.ObjectMeta, TrialAnnotation, over.ResourceVersion+" "+c.cfg.Identity)
-	stored, _, err := c.write(ctx, next, leaseDuration)
+	stored, _, err := c.write(ctx, over, next, leaseDuration)
 	return stored, err
 }
 
-// write returns the stored Lease, and the moment before the request was sent.
-func (c *Client) write(ctx context.Context, next *coordinationv1.Lease, leaseDuration time.Duration) (*coordinationv1.Lease, boottime.Instant, error) {
+// write replaces over, which may be nil. It returns the stored Lease, and the moment before the request was sent.
+func (c *Client) write(ctx context.Context, over, next *coordinationv1.Lease, leaseDuration time.Duration) (*coordinationv1.Lease, boottime.Instant, error) {
 	sent := boottime.Now()
 	object, err := c.send(ctx, kubeapi.Write, leaseDuration, func(ctx context.Context) (*coordinationv1.Lease, error) {
-		if next.ResourceVersion == "" {
+		if over == nil { // The version does not tell, because a fake clientset sets none.
 			return c.api.Create(ctx, next.DeepCopy(), metav1.CreateOptions{})
 		}
 		return c.api.Update(ctx, next.DeepCopy(), metav1.UpdateOptions{})

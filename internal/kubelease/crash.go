@@ -52,6 +52,6 @@ func (c *Client) ReleaseFor(ctx context.Context, object *coordinationv1.Lease, l
 	if readNote(object).isCurrent(object) {
 		addNote(next, Claim{})
 	}
-	stored, _, err := c.write(ctx, next, leaseDuration)
+	stored, _, err := c.write(ctx, object, next, leaseDuration)
 	return stored, err
 }

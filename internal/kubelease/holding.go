@@ -34,7 +34,7 @@ func (c *Client) Take(ctx context.Context, over *coordinationv1.Lease, claim Cla
 	if err := c.Election.Err(); err != nil {
 		return nil, boottime.Instant{}, err
 	}
-	object, sent, err := c.write(ctx, c.held(over, claim), claim.LeaseDuration)
+	object, sent, err := c.write(ctx, over, c.held(over, claim), claim.LeaseDuration)
 	if err != nil {
 		return nil, sent, err
 	}
@@ -103,7 +103,7 @@ func (h *Holding) change(ctx context.Context, claim Claim, next func(*coordinati
 			return sent, nil
 		}
 		var stored *coordinationv1.Lease
-		if stored, sent, err = h.client.write(ctx, wanted, claim.LeaseDuration); err == nil {
+		if stored, sent, err = h.client.write(ctx, object, wanted, claim.LeaseDuration); err == nil {
 			observe(stored)
 		}
 		if !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) && !apierrors.IsAlreadyExists(err) {
