@@ -8,9 +8,12 @@ import (
 	"os"
 	"regexp"
 	"sync/atomic"
+	"time"
 
 	"github.com/go-logr/logr"
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/internal/warning"
 )
 
 // go-redis has one logger for the process, and no mutex for it. So it is set before any client runs, and only its target changes.
@@ -27,11 +30,12 @@ type redisTarget struct {
 
 	// reportsOutages says that the election logs when Redis is away. go-redis would repeat that twice a second.
 	reportsOutages bool
+	outageLines    warning.Limit
 }
 
 // SendTo chooses the logger for all clients of this process.
 func SendTo(logger logr.Logger, reportsOutages bool) {
-	redisLog.Store(&redisTarget{logger, reportsOutages})
+	redisLog.Store(&redisTarget{logger: logger, reportsOutages: reportsOutages})
 }
 
 // aboutOutage matches the formats with which go-redis reports each failed attempt to reach a server.
@@ -46,6 +50,9 @@ func (l redisLogger) Printf(_ context.Context, format string, v ...any) {
 	if target := redisLog.Load(); target != nil {
 		logger := target.logger
 		if target.reportsOutages && aboutOutage.MatchString(format) {
+			if !target.outageLines.Claim(format, time.Minute) {
+				return
+			}
 			logger = logger.V(1)
 		}
 		logger.WithCallDepth(1).Info(line)
