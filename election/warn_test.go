@@ -141,3 +141,14 @@ func TestLeadWarnsOfAMissingPassword(t *testing.T) {
 		return log.Has("Redis refuses")
 	})
 }
+
+func TestLeadWarnsOfARedisWithoutPersistence(t *testing.T) {
+	log, server := defaultlog.Record(t), redistest.Start(t)
+	must.Succeed(t, server.Client().ConfigSet(t.Context(), "appendonly", "no").Err())
+	cfg := configWithoutLogger(t, server.Client())
+	must.Succeed(t, Lead(t.Context(), cfg, func(context.Context) error {
+		wait.Until(wait.Timeout, func() bool { return log.Has("appendonly no") })
+		return nil
+	}))
+	log.Want(1, `WARN msg="redlock: Redis has appendonly no, so a restart can give two leaders and repeat epochs`)
+}

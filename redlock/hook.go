@@ -27,10 +27,11 @@ func init() {
 		ReleaseFor: func(ctx context.Context, w *Witness, ttl time.Duration, r wire.Request, dead Holder) error {
 			return w.releaseFor(ctx, ttl, r, dead)
 		},
-		Locate:     func(l *Lock) (wire.Place, error) { return l.exchange.locate() },
-		Floor:      func(w *Witness) uint64 { return max(soundOrZero(w.memory.Highest()), w.m.clockFloor()) },
-		Subscribe:  func(w *Witness, wake func()) hook.Subscription { return w.m.subscribe(w.key, wake) },
-		WithAdvice: transport.WithAdvice,
+		Locate:          func(l *Lock) (wire.Place, error) { return l.exchange.locate() },
+		Floor:           func(w *Witness) uint64 { return max(soundOrZero(w.memory.Highest()), w.m.clockFloor()) },
+		Subscribe:       func(w *Witness, wake func()) hook.Subscription { return w.m.subscribe(w.key, wake) },
+		WarnThroughSlog: func(w *Witness) { w.warnsThroughSlog = true },
+		WithAdvice:      transport.WithAdvice,
 		RefusesUser: func(err error) bool {
 			return transport.IsUnauthenticated(err) || transport.IsForbidden(err)
 		},

@@ -3,6 +3,7 @@ package redlock
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/go-logr/logr"
 
+	"github.com/ndyakov/go-redlock/internal/warning"
 	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 	"github.com/ndyakov/go-redlock/redlock/internal/witness"
@@ -24,6 +26,8 @@ type Witness struct {
 	keys            []wire.Arg // of wire.ScriptKeys
 	memory          *witness.Memory
 	askForRights    sync.Once
+
+	warnsThroughSlog bool // Without a logger, slog's default logger learns of a Redis without persistence.
 }
 
 // NewWitness returns a Witness of the lease at key. counterKey is that of its fencing tokens, or "". log learns of a counter that
@@ -200,13 +204,18 @@ func (w *Witness) warnWithoutID(node int) {
 // would tell more, but candidates have no right to it.
 func (w *Witness) warnWithoutPersistence(node int) {
 	p, log := w.m.peers[node], w.warningLog()
-	if !log.Enabled() || p.askedForPersistence.Swap(true) {
+	if !log.Enabled() && !w.warnsThroughSlog || p.askedForPersistence.Swap(true) {
 		return
 	}
+	const message = "Redis has appendonly no, so a restart can give two leaders and repeat epochs: " +
+		"set redlock.Config.Volatile, or the flag that ends in volatile; see docs/redis.md"
 	p.AskInfo(w.key, "persistence", func(info string) {
-		if strings.Contains(info, "aof_enabled:0") && !w.m.warnedOfPersistence.Swap(true) {
-			w.m.logAside(log, "Redis has appendonly no, so a restart can give two leaders and repeat epochs: "+
-				"set redlock.Config.Volatile, or the flag that ends in volatile; see docs/redis.md", "node", node)
+		switch {
+		case !strings.Contains(info, "aof_enabled:0") || w.m.warnedOfPersistence.Swap(true):
+		case log.Enabled():
+			w.m.logAside(log, message, "node", node)
+		default:
+			warning.Log(warning.Never, message, slog.Int("node", node))
 		}
 	})
 }

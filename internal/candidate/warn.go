@@ -70,6 +70,9 @@ func (w *Warner) RecordEpoch(epoch uint64) {
 	w.lastEpoch = epoch
 }
 
+// WarnOfDataLoss makes a candidate without a logger warn of a Redis without persistence. Call it before the first campaign.
+func (c *Candidate) WarnOfDataLoss() { leases.WarnThroughSlog(c.witness) }
+
 // WarnWithoutEpoch says once why t has no epoch, if it has none. Call it when the program asks for the epoch.
 func (t *Term) WarnWithoutEpoch() {
 	c := t.candidate

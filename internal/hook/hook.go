@@ -33,6 +33,9 @@ type Leases[Lock, Witness, Holder any] struct {
 	// Subscription needs no goroutine that waits.
 	Subscribe func(w Witness, wake func()) Subscription
 
+	// WarnThroughSlog makes w tell slog's default logger of a Redis without persistence, if it has no logger. Call it before w is used.
+	WarnThroughSlog func(w Witness)
+
 	// RefusesUser reports whether the error of a node says that the password is wrong, or that the user lacks a right.
 	RefusesUser func(error) bool
 
