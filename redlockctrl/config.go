@@ -27,7 +27,8 @@ import (
 type Config struct {
 	// Redis says how to reach Redis: its address, the user and the password, and the files for TLS. Most programs leave it empty, so
 	// that the Deployment decides. The flag for the address is --leader-elect-redis, and its variable is REDLOCK_REDIS. The other flags
-	// add -user, -password-file, -ca and so on to that name: see docs/connect.md#settings. Default: no address.
+	// add -user, -password-file, -ca and so on to that name: see docs/connect.md#settings. Default: no address. With OrLease an empty
+	// address is the same as none. Without it, an empty one is refused, because this replica would elect apart from the others.
 	Redis connect.Config
 
 	// Durable says that Redis keeps every write that it has acknowledged, as one server with "appendfsync always" does. Epochs then

@@ -18,6 +18,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kubeapi"
 	"github.com/ndyakov/go-redlock/internal/kubelock"
+	"github.com/ndyakov/go-redlock/internal/leaderflags"
 	"github.com/ndyakov/go-redlock/internal/leadermetrics"
 	"github.com/ndyakov/go-redlock/internal/redislog"
 	"github.com/ndyakov/go-redlock/resourcelock"
@@ -108,7 +109,7 @@ type Manager struct {
 //
 // The election logs to the manager's logger, under the name "redlock". go-redis logs there too, as "redlock.go-redis". It has one
 // logger for all its clients in the process, so that includes your own clients. To choose another, call redis.SetLogger in main. With
-// OrLease its lines about failed connections have level 1, because the election reports an outage of Redis itself.
+// OrLease its lines about failed connections come once a minute, at level 1, because the election reports an outage of Redis itself.
 func (c Config) NewManager(cluster *rest.Config, o manager.Options) (*Manager, error) {
 	m := new(Manager)
 	if err := m.build(c, cluster, o); err != nil {
@@ -125,6 +126,9 @@ func (m *Manager) build(c Config, cluster *rest.Config, o manager.Options) error
 	m.addressFlag = c.addressFlag()
 	if err := c.readEnvironment(); err != nil {
 		return err
+	}
+	if c.OrLease {
+		c.Redis.Addresses = leaderflags.BesideALease(c.Redis.Addresses)
 	}
 	if err := c.applyDurations(&o); err != nil {
 		return err

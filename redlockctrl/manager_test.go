@@ -123,3 +123,13 @@ func TestBadSettingsAreNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptyAddressIsNoneOnlyBesideALease(t *testing.T) {
+	t.Setenv("REDLOCK_REDIS", "")
+	if m, err := (Config{OrLease: true}).NewManager(noCluster, options()); err != nil || m.Redis != nil {
+		t.Errorf("with OrLease the error is %v, or the manager has a connection", err)
+	}
+	if _, err := (Config{}).NewManager(noCluster, options()); err == nil || !strings.Contains(err.Error(), `REDLOCK_REDIS is ""`) {
+		t.Errorf("with Redis alone the error is %v", err)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/textfile"
@@ -15,6 +16,15 @@ import (
 
 // Prefix is the name of the flag for the address, and the beginning of the names of all other flags.
 const Prefix = "leader-elect-redis"
+
+// BesideALease returns the addresses of Redis for an election that also works without any. There an empty one, which is the default of
+// many charts, means none.
+func BesideALease(addresses []string) []string {
+	if textfile.Trim(strings.Join(addresses, "")) == "" {
+		return nil
+	}
+	return addresses
+}
 
 // BindUnlessTaken adds a flag that also has a variable. It skips a name that the program already uses, which would panic.
 func BindUnlessTaken(flags *flag.FlagSet, prefix, setting, usage string, set func(source, value string) error) {
