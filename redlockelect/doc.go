@@ -14,5 +14,7 @@
 // Cancel ctx at SIGTERM, and wait for OnStoppedLeading before you exit. A leader that just exits leaves a Lease that states eight
 // LeaseDurations. A replica without Redis waits that long, as after a rollback: see docs/operators.md#the-price.
 //
+// [Elector.NewLeaderElector] replaces client-go's function of that name. The guide is docs/client-go.md.
+//
 // The package installs no signal handler, and does not import controller-runtime.
 package redlockelect

@@ -62,7 +62,7 @@ func TestTwoElectionsOfOneProcessLogTheLossOfRedis(t *testing.T) {
 	}
 }
 
-func TestBadConfigurationPanicsWithItsName(t *testing.T) {
+func TestBadConfigurationIsRefusedWithItsName(t *testing.T) {
 	type config = leaderelection.LeaderElectionConfig
 	address := "--leader-elect-redis=" + redistest.Start(t).Addr()
 	for want, row := range map[string]struct {
@@ -83,6 +83,9 @@ func TestBadConfigurationPanicsWithItsName(t *testing.T) {
 			_ = flags.Parse(strings.Fields(row.args))
 			c := configOf(usual, new(leaseserver.Client), "name", "a")
 			row.change(&c)
+			if _, err := leader.NewLeaderElector(c); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("the error is %v", err)
+			}
 			defer func() {
 				if got := fmt.Sprint(recover()); !strings.Contains(got, want) || strings.Contains(got, "secret") {
 					t.Errorf("the panic is %q", got)

@@ -2,7 +2,6 @@ package redlockelect
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -15,79 +14,99 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kubeapi"
 	"github.com/ndyakov/go-redlock/internal/kubelock"
-	"github.com/ndyakov/go-redlock/internal/leaderflags"
 )
 
-// leaseID names a Lease among those of all clusters. The host is empty if the Lease's client does not tell it.
-type leaseID struct{ host, name string }
-
-// run is one call of RunOrDie with Redis.
+// run is one campaign with Redis, and its term.
 type run struct {
-	lease  leaseID
-	lock   *kubelock.Lock
-	api    *kubeapi.Election
-	logger logr.Logger
+	elector  *Elector
+	settings settings
+	redis    *connect.Connection
+	logger   logr.Logger
+
+	lease     leaseID
+	lock      *kubelock.Lock
+	api       *kubeapi.Election
+	callbacks *callbacks
+	stock     *leaderelection.LeaderElector
+}
+
+// newRun does no I/O. Unless it fails, the caller must call e.redis.leave.
+func (e *Elector) newRun(s settings, config leaderelection.LeaderElectionConfig, logger logr.Logger) (*run, error) {
+	lease, err := validate(s, config)
+	if err != nil {
+		return nil, err
+	}
+	s.redis.Manager.Logger = logger
+	r := &run{elector: e, settings: s, logger: logger}
+	if r.redis, err = e.redis.join(s.redis); err != nil {
+		return nil, err
+	}
+	if err = r.makeLock(lease, config); err == nil {
+		err = r.makeElector(config)
+	}
+	if err != nil {
+		e.redis.leave()
+		return nil, err
+	}
+	return r, nil
 }
 
 // meanJitter is the average time between two reads of client-go's follower, in RetryPeriods.
 const meanJitter = 1 + leaderelection.JitterFactor/2
 
-func (e *Elector) runOn(ctx context.Context, redis *connect.Connection, s settings, config leaderelection.LeaderElectionConfig) error {
-	lease, err := validate(s, config)
+func (r *run) makeLock(lease *rl.LeaseLock, config leaderelection.LeaderElectionConfig) error {
+	api, err := r.elector.newAPIServer(lease, config.LeaseDuration, r.logger)
 	if err != nil {
 		return err
 	}
-	logger := s.redis.Manager.Logger
-	api, err := e.newAPIServer(lease, config.LeaseDuration, logger)
-	if err != nil {
-		return err
-	}
-	r := &run{lease: leaseID{api.host, lease.Describe()}, api: api.election, logger: logger}
+	r.lease, r.api = leaseID{api.host, lease.Describe()}, api.election
+	earlier := r.elector.recall(r.lease)
 	r.lock, err = kubelock.New(kubelock.Config{
 		Config: candidate.Config{
-			Manager: redis.Manager, Namespace: lease.LeaseMeta.Namespace, Name: lease.LeaseMeta.Name, Identity: lease.Identity(),
-			RetryPeriod: config.RetryPeriod, QuorumFencing: true, ProofOfDeath: !s.noProofOfDeath, Logger: logger,
+			Manager: r.redis.Manager, Namespace: lease.LeaseMeta.Namespace, Name: lease.LeaseMeta.Name, Identity: lease.Identity(),
+			RetryPeriod: config.RetryPeriod, QuorumFencing: true, ProofOfDeath: !r.settings.noProofOfDeath, Logger: r.logger,
 		},
 		LeaseDuration: config.LeaseDuration,
 		PollPeriod:    time.Duration(meanJitter * float64(config.RetryPeriod)),
-		MaxAPIOutage:  s.maxAPIOutage.Value,
+		MaxAPIOutage:  r.settings.maxAPIOutage.Value,
 		OrLease:       &kubelock.Lease{Client: api.leases, Labels: lease.Labels},
 		APIServer:     api.election,
 		EventRecorder: lease.LockConfig.EventRecorder,
-		LastTerm:      e.lastTerm(r.lease),
+		LastTerm:      earlier.lastTerm,
+		LastMetrics:   earlier.metrics,
 	})
-	if err != nil {
-		return err
-	}
-	r.lock.LogStart(redis.String(), s.redis.Manager.Volatile)
-	defer e.keepLastTerm(r)
-	r.elect(ctx, config)
-	return nil
+	return err
 }
 
-// validate returns the LeaseLock of a configuration that works with Redis.
-func validate(s settings, config leaderelection.LeaderElectionConfig) (*rl.LeaseLock, error) {
-	if _, err := leaderelection.NewLeaderElector(config); err != nil {
-		return nil, err
+func (r *run) makeElector(config leaderelection.LeaderElectionConfig) (err error) {
+	user, onStopped := config.Callbacks, config.Callbacks.OnStoppedLeading
+	user.OnStoppedLeading = func() {
+		r.elector.rememberTerm(r) // The program may begin its next campaign in the callback.
+		onStopped()
 	}
-	lease, isLease := config.Lock.(*rl.LeaseLock)
-	switch {
-	case !isLease:
-		return nil, fmt.Errorf("LeaderElectionConfig.Lock is a %T: give client-go's *LeaseLock, or remove the address of Redis", config.Lock)
-	case lease.Client == nil:
-		return nil, errors.New("LeaseLock.Client is nil: give clientset.CoordinationV1()")
-	case config.Coordinated:
-		return nil, errors.New("LeaderElectionConfig.Coordinated is true: turn it off, or remove the address of Redis")
+	c := newCallbacks(user, r.lock)
+	config.Lock = r.lock.Campaign(c.onNewLeader)
+	config.Callbacks.OnNewLeader = c.onNewLeader
+	config.Callbacks.OnStartedLeading = func(ctx context.Context) {
+		if r.elector.redis.joinIfOpen() { // The release may follow after the elector has returned.
+			defer r.elector.redis.leave()
+		}
+		c.onStartedLeading(ctx)
 	}
-	duration := leaderflags.Duration{Value: config.LeaseDuration, Source: "LeaderElectionConfig.LeaseDuration"}
-	return lease, leaderflags.CheckMaxAPIOutage(s.maxAPIOutage, duration)
+	config.Callbacks.OnStoppedLeading = c.onStoppedLeading
+	r.callbacks = c
+	r.stock, err = leaderelection.NewLeaderElector(config)
+	return err
 }
 
 // elect runs client-go's elector, and beside it the Monitor of the API server.
-func (r *run) elect(ctx context.Context, config leaderelection.LeaderElectionConfig) {
+func (r *run) elect(parent context.Context) {
+	r.lock.LogStart(r.redis.String(), r.settings.redis.Manager.Volatile)
+	r.elector.registerMetrics(parent, r)
+
 	var background sync.WaitGroup
 	defer background.Wait()
-	ctx, abort := context.WithCancelCause(ctx)
+	ctx, abort := context.WithCancelCause(parent)
 	defer abort(nil)
 	ctx, cancel := r.lock.Context(ctx)
 	defer cancel()
@@ -98,31 +117,5 @@ func (r *run) elect(ctx context.Context, config leaderelection.LeaderElectionCon
 			abort(fmt.Errorf("%w: %w", candidate.ErrLost, err))
 		}
 	})
-
-	c := &callbacks{user: config.Callbacks, lock: r.lock, retryPeriod: config.RetryPeriod, workStopped: make(chan struct{})}
-	config.Lock = r.lock.Campaign(c.onNewLeader)
-	config.Callbacks.OnNewLeader = c.onNewLeader
-	config.Callbacks.OnStartedLeading = c.onStartedLeading
-	config.Callbacks.OnStoppedLeading = func() { c.onStoppedLeading(candidate.From(ctx)) }
-	leaderelection.RunOrDie(ctx, config)
-}
-
-func (e *Elector) lastTerm(lease leaseID) kubelock.LastTerm {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.lastTerms[lease]
-}
-
-func (e *Elector) keepLastTerm(r *run) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	last := r.lock.LastTerm()
-	if last == (kubelock.LastTerm{}) {
-		delete(e.lastTerms, r.lease)
-		return
-	}
-	if e.lastTerms == nil {
-		e.lastTerms = make(map[leaseID]kubelock.LastTerm)
-	}
-	e.lastTerms[r.lease] = last
+	r.stock.Run(ctx)
 }

@@ -38,14 +38,8 @@ func TestYoungFollowerLeadsAtOnceAfterSIGTERM(t *testing.T) {
 	}
 }
 
-// leavesWorkBehind lets OnStartedLeading return at once.
-func leavesWorkBehind(p *process) {
-	work := p.config.Callbacks.OnStartedLeading
-	p.config.Callbacks.OnStartedLeading = func(ctx context.Context) { go work(ctx) }
-}
-
-func (w *world) cutOffLeader(changes ...func(*process)) term {
-	first := w.startLeader(changes...)
+func (w *world) cutOffLeader() term {
+	first := w.startLeader()
 	w.start('b')
 	time.Sleep(w.lease)
 	first.by.lacksAPI.Store(true)
@@ -59,16 +53,6 @@ func TestCutOffLeaderThatExitsIsReplacedAsWithALease(t *testing.T) {
 			t.Error("the follower is too late")
 		}
 	}
-}
-
-func TestWorkThatMayStillRunKeepsTheLease(t *testing.T) {
-	inWorld(t, usual, func(w *world) {
-		first := w.cutOffLeader(leavesWorkBehind)
-		<-first.by.exited
-		if took := w.takeover(first); took < w.lease/2 || took > w.lease {
-			w.t.Errorf("the follower leads %v after the exit", took)
-		}
-	})
 }
 
 func TestFollowerSendsAsManyRequestsAsWithALease(t *testing.T) {

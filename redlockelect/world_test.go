@@ -89,16 +89,18 @@ func besideLease[T time.Duration | float64](t *testing.T, d durations, measure f
 
 // process is one start of the container of a Pod. Its identity is the Pod's name.
 type process struct {
-	elector Elector
-	config  leaderelection.LeaderElectionConfig
-	loops   bool
-	cancel  context.CancelFunc
-	exited  chan struct{}
+	elector  Elector
+	config   leaderelection.LeaderElectionConfig
+	runOrDie func(context.Context, leaderelection.LeaderElectionConfig)
+	loops    bool
+	cancel   context.CancelFunc
+	exited   chan struct{}
 
-	manager  *redlock.Manager
-	toRedis  *bubble.Link
-	lacksAPI atomic.Bool
-	requests atomic.Int64
+	manager   *redlock.Manager
+	toRedis   *bubble.Link
+	lacksAPI  atomic.Bool
+	linkHangs atomic.Bool
+	requests  atomic.Int64
 
 	mu  sync.Mutex
 	log strings.Builder
@@ -108,9 +110,9 @@ func releases(p *process) { p.config.ReleaseOnCancel = true }
 
 func loops(p *process) { p.loops, p.config.Callbacks.OnStoppedLeading = true, func() {} }
 
-// start starts a process that works until its context ends, and exits in OnStoppedLeading.
-func (w *world) start(pod rune, changes ...func(*process)) *process {
-	p := &process{toRedis: bubble.NewLink(w.redis), exited: make(chan struct{})}
+// newProcess returns a process that works until its context ends, and exits in OnStoppedLeading.
+func (w *world) newProcess(pod rune, changes ...func(*process)) *process {
+	p := &process{toRedis: bubble.NewLink(w.redis), runOrDie: leaderelection.RunOrDie}
 	p.config = configOf(w.durations, &leaseserver.Client{Server: &w.api, Fate: p.fate}, "name", string(pod))
 	p.config.Callbacks.OnStoppedLeading = p.kill
 	p.config.Callbacks.OnStartedLeading = func(ctx context.Context) {
@@ -121,27 +123,40 @@ func (w *world) start(pod rune, changes ...func(*process)) *process {
 	for _, change := range changes {
 		change(p)
 	}
-	call := leaderelection.RunOrDie
-	if !w.isStock {
-		call = w.connect(p, pod)
-	}
-	ctx, cancel := context.WithCancel(w.t.Context())
-	p.cancel = cancel
-	go func() {
-		defer close(p.exited)
-		call(ctx, p.config)
-		for p.loops && ctx.Err() == nil {
-			call(ctx, p.config)
-		}
-	}()
-	w.t.Cleanup(func() { <-p.exited })
 	return p
 }
 
-// connect returns RunOrDie with a connection in virtual time.
-func (w *world) connect(p *process, pod rune) func(context.Context, leaderelection.LeaderElectionConfig) {
+// start starts a new process that calls RunOrDie.
+func (w *world) start(pod rune, changes ...func(*process)) *process {
+	p := w.newProcess(pod, changes...)
+	if !w.isStock {
+		w.connect(p, pod)
+	}
+	w.run(p, func(ctx context.Context) {
+		p.runOrDie(ctx, p.config)
+		for p.loops && ctx.Err() == nil {
+			p.runOrDie(ctx, p.config)
+		}
+	})
+	return p
+}
+
+// run runs the main function of p.
+func (w *world) run(p *process, main func(context.Context)) {
+	ctx, cancel := context.WithCancel(w.t.Context())
+	exited := make(chan struct{})
+	p.cancel, p.exited = cancel, exited
+	go func() {
+		defer close(exited)
+		main(ctx)
+	}()
+	w.t.Cleanup(func() { <-exited })
+}
+
+// connect gives p an Elector with a connection in virtual time.
+func (w *world) connect(p *process, pod rune) {
 	s := defaults()
-	s.redis.Manager.Logger = p.logger()
+	s.redis.Addresses, s.redis.Manager.Logger = []string{"in-memory"}, p.logger()
 	var err error
 	if p.manager, err = redlock.NewWithConfig(s.redis.Manager, p.toRedis.Client(w.t)); err != nil {
 		w.t.Fatal(err)
@@ -149,10 +164,10 @@ func (w *world) connect(p *process, pod rune) func(context.Context, leaderelecti
 	w.starts++
 	w.t.Cleanup(kubelet.Start(p.manager, int(pod), w.starts))
 	w.t.Cleanup(func() { _ = p.manager.Close() })
-	return func(ctx context.Context, config leaderelection.LeaderElectionConfig) {
-		if err := p.elector.runOn(ctx, &connect.Connection{Manager: p.manager}, s, config); err != nil {
-			panic(err)
-		}
+	p.elector.flags = &s
+	p.elector.redis.redis, p.elector.redis.users = &connect.Connection{Manager: p.manager}, 1
+	p.runOrDie = func(ctx context.Context, config leaderelection.LeaderElectionConfig) {
+		p.elector.RunOrDie(klog.NewContext(ctx, p.logger()), config)
 	}
 }
 
@@ -170,6 +185,9 @@ func (p *process) fate(leaseserver.Request) leaseserver.Fate {
 	p.requests.Add(1)
 	if p.lacksAPI.Load() {
 		return leaseserver.Fate{Refusal: errors.New("connection refused")}
+	}
+	if p.linkHangs.Load() {
+		return leaseserver.Fate{RequestDelay: 50 * time.Second, Refusal: errors.New("connection timed out")}
 	}
 	return leaseserver.Fate{AnswerDelay: 2 * time.Millisecond}
 }

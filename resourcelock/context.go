@@ -14,15 +14,15 @@ var ErrSteppedDown = candidate.ErrSteppedDown
 // Context returns a copy of parent for one LeaderElector.Run. It is cancelled
 //   - with the cause election.ErrLost, which is also redlock.ErrLockLost, when the lease is lost, so that the elector stops leading
 //     at once, and not at its RenewDeadline; and when the elector stops leading without a release;
-//   - with the cause election.ErrSteppedDown when the leader was asked to step down or is unhealthy, so that an elector with
-//     ReleaseOnCancel hands over;
+//   - with the cause election.ErrSteppedDown when the leader was asked to step down or is unhealthy. The work has had no time to
+//     stop, so an elector with ReleaseOnCancel then hands over only after LeaseDuration minus RenewDeadline, or at the CancelFunc;
 //   - with the cause redlock.ErrNotHeld before the lease is released. client-go may release it while the work is still running.
 //
 // A lease that the elector has acquired without leading, as in a MultiLock that lacks the other one, does not cancel it.
 //
 // Once the elector leads, election.EpochFrom returns the epoch of its term. Call the CancelFunc when Run and the work have
 // returned: it frees the context, and releases a lease that was lost or whose leader has stepped down. Others would otherwise wait
-// until its TTL has ended.
+// for up to its TTL.
 func (l *Lock) Context(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := l.core().Context(parent)
 	return ctx, func() {

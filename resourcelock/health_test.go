@@ -45,6 +45,7 @@ func TestOnlyAHealthyElectorLeads(t *testing.T) {
 		if d := time.Since(began); d < 2*retryPeriod || d > 4*retryPeriod || !errors.Is(cause, election.ErrUnhealthy) || !strings.Contains(cause.Error(), "no database") {
 			t.Errorf("it has stopped after %v with %v", d, cause)
 		}
+		cancel() // The work has stopped.
 		terms, err := election.History(t.Context(), s.manager(t), "ns", "name")
 		if err != nil || len(terms) != 1 || terms[0].Reason != redlock.EndUnhealthy {
 			t.Errorf("the history is %+v, %v", terms, err)

@@ -66,7 +66,7 @@ func (c cluster) start(name string, opts ...option) *pod {
 	work, cancel := p.lock.Context(context.Background())
 	c.t.Cleanup(cancel)
 	p.work = work
-	p.runIn(c.t, work)
+	p.runIn(c.t, work).reportStop(work, cancel)
 	time.Sleep(time.Second)
 	synctest.Wait() // The first renewal ends at this very moment.
 	return p

@@ -20,7 +20,18 @@ func withPriority(priority int) option {
 func (c *candidate) runWithContext(t *testing.T) *candidate {
 	ctx, cancel := c.lock.Context(context.Background())
 	t.Cleanup(cancel)
-	return c.runIn(t, ctx)
+	c.runIn(t, ctx).reportStop(ctx, cancel)
+	return c
+}
+
+// reportStop calls the CancelFunc of Lock.Context after a step-down, as a program does whose work stops at once.
+func (c *candidate) reportStop(ctx context.Context, cancel context.CancelFunc) {
+	done := c.done
+	go func() {
+		if <-done; errors.Is(context.Cause(ctx), resourcelock.ErrSteppedDown) {
+			cancel()
+		}
+	}()
 }
 
 func TestElectorThatCannotWorkIsReplacedByOneThatCan(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
@@ -37,6 +38,7 @@ func TestElectorHandsOverOnRequest(t *testing.T) {
 		if d := time.Since(begin); d > retryPeriod || !errors.Is(context.Cause(ctx), resourcelock.ErrSteppedDown) {
 			t.Errorf("a stopped after %v, and its context ended with %v", d, context.Cause(ctx))
 		}
+		cancel() // The work has stopped.
 		a.run(t)
 		time.Sleep(3 * retryPeriod)
 		if !b.elector.IsLeader() || a.stops() != 1 {
@@ -49,6 +51,39 @@ func TestElectorHandsOverOnRequest(t *testing.T) {
 			t.Error("a does not take part again")
 		}
 	})
+}
+
+// With ReleaseOnCancel, client-go releases as soon as a step-down has cancelled it, but the program has had no time to stop its work.
+func TestStepDownLeavesTheWorkTheMarginOfClientGo(t *testing.T) {
+	const margin = leaseDuration - renewDeadline
+	for _, exits := range []bool{false, true} {
+		inBoth(t, func(t *testing.T, s servers) {
+			m, toRedis := s.remote(t)
+			a := newCandidate(t, m, "a")
+			ctx, cancel := a.lock.Context(t.Context())
+			defer cancel()
+			a.runIn(t, ctx)
+			time.Sleep(time.Second)
+			b := newCandidate(t, s.manager(t), "b", fast).run(t)
+			time.Sleep(3 * retryPeriod)
+			must.Succeed(t, election.RequestStepDown(t.Context(), s.manager(t), "ns", "name"))
+			if <-a.done; exits {
+				toRedis.silence()
+			}
+			if time.Sleep(margin - time.Second/10); len(b.epochs()) > 0 {
+				t.Fatal("the next leader has begun under running work")
+			}
+			if time.Sleep(time.Second); len(b.epochs()) != 1 {
+				t.Fatalf("the next leader has not begun after the margin; the last one has exited: %t", exits)
+			}
+			terms, err := election.History(t.Context(), s.manager(t), "ns", "name")
+			isSteppedDown := func(term redlock.Term) bool { return term.Reason == redlock.EndSteppedDown }
+			if err != nil || !exits && !slices.ContainsFunc(terms, isSteppedDown) {
+				t.Errorf("the history is %+v, %v", terms, err)
+			}
+			toRedis.mend()
+		})
+	}
 }
 
 func TestManagerHandsOverOnRequest(t *testing.T) {

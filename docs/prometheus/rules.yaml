@@ -23,6 +23,13 @@ groups:
         for: 2m # a failover of Redis is over by then
         annotations:
           summary: "{{ $labels.name }}: its leader has lost the store {{ $labels.store }}, and leads on the other alone"
+      - alert: FollowerLacksRedis
+        expr: |-
+          max by (name) (redlock_leader_election_follower_lacks_redis) > 0
+          unless max by (name) (redlock_leader_election_store_missing{store="redis"}) > 0
+        for: 2m # if the leader lacks Redis too, LeaderOnOneStore says so
+        annotations:
+          summary: "{{ $labels.name }}: a follower cannot use Redis, so it would wait for MaxAPIOutage if the leader died"
       - alert: LeaseNotRenewed
         expr: |-
           sum by (name) (increase(redlock_leader_election_renewal_duration_seconds_count[5m]))

@@ -284,6 +284,22 @@ tests:
           - exp_labels: { name: ns/a }
             exp_annotations: { summary: "ns/a: work that was told to stop still runs" }
 
+  - name: a follower lacks Redis, first alone and then together with its leader
+    interval: 15s
+    input_series:
+      - series: redlock_leader_election_follower_lacks_redis{name="ns/a",instance="2"}
+        values: 0x4 1x40
+      - series: redlock_leader_election_store_missing{name="ns/a",store="redis",instance="1"}
+        values: 0x24 1x20
+    alert_rule_test:
+      - { alertname: FollowerLacksRedis, eval_time: 2m }
+      - alertname: FollowerLacksRedis
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { name: ns/a }
+            exp_annotations: { summary: "ns/a: a follower cannot use Redis, so it would wait for MaxAPIOutage if the leader died" }
+      - { alertname: FollowerLacksRedis, eval_time: 10m }
+
   - name: a leader lives on one store, first briefly and then for long
     interval: 15s
     input_series:

@@ -160,6 +160,9 @@ var mutants = append([]mutant{
 	{"a lost lease is released under running work", "redlock.TestLostLeaseIsReleasedByUnlockOrAtTheEndOfItsTTL", "redlock/term.go", []string{
 		"		if !delayed {\n",
 		"		if true {\n"}},
+	{"a step-down releases the lease under running work", "redlockelect.TestNextLeaderNeverBeginsUnderRunningWork", "internal/kubelock/update.go", []string{
+		" || l.postponeRelease(t) {",
+		" {"}},
 	{"an elector that has given up releases the lease", "resourcelock.TestElectorThatGivesUpLeavesTheLeaseToExpire", "internal/kubelock/update.go", []string{
 		" || l.hasGivenUp(t)",
 		""}},

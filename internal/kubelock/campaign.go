@@ -4,12 +4,10 @@ import (
 	"context"
 
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
-
-	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 // Campaign returns the Lock for an elector that runs once. Its calls do not return while another candidate leads, because the elector
-// would then sleep for up to 2.2 RetryPeriods, and miss a release. onLeader gets the leaders that the elector does not learn of. It
+// would then sleep for up to 2.2 RetryPeriods, and miss a release. onLeader gets the holders that the elector does not learn of. It
 // may be nil, and must not block.
 func (l *Lock) Campaign(onLeader func(identity string)) rl.Interface {
 	l.hasCampaign = true
@@ -61,8 +59,8 @@ func (c campaign) awaitVacancy(ctx context.Context) (o *observation, wasHeld boo
 			return o, wasHeld, err
 		}
 		wasHeld = true
-		if leader := o.record.HolderIdentity; c.onLeader != nil && leader != candidate.UnknownHolder {
-			c.onLeader(leader)
+		if c.onLeader != nil {
+			c.onLeader(o.record.HolderIdentity)
 		}
 	}
 }

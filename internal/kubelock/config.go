@@ -32,6 +32,9 @@ type Config struct {
 
 	// LastTerm comes from an earlier Lock of this process for the same election, whose elector has returned.
 	LastTerm LastTerm
+
+	// LastMetrics are those of that Lock, or nil. Their counters go on.
+	LastMetrics *leadermetrics.Metrics
 }
 
 // Lease has the fields of resourcelock.Lease.
@@ -64,7 +67,9 @@ func newLock(cfg Config) (*Lock, error) {
 		return nil, err
 	}
 	cfg.Identity = c.Identity
-	l := &Lock{cfg: cfg, candidate: c, metrics: leadermetrics.Attach(c), contexts: make(map[*workContext]struct{}), last: cfg.LastTerm}
+	l := &Lock{cfg: cfg, candidate: c, contexts: make(map[*workContext]struct{}), last: cfg.LastTerm}
+	l.metrics = leadermetrics.AttachAfter(c, cfg.LastMetrics)
+	l.cfg.LastMetrics = nil // Otherwise each Lock of a loop would keep all earlier ones in memory.
 	l.store, err = newStore(l)
 	return l, err
 }

@@ -81,6 +81,9 @@ func (l *Lock) cancelContexts(t *term, cause error) bool {
 func (l *Lock) cancelContextsLocked(cause error) {
 	for work := range l.contexts {
 		if !errors.Is(cause, work.survives) {
+			if l.term != nil && work.Err() == nil && errors.Is(cause, candidate.ErrSteppedDown) {
+				l.term.wasInterrupted = true
+			}
 			work.cancel(cause)
 			delete(l.contexts, work)
 		}

@@ -93,9 +93,16 @@ func (l *Lock) newObservation(h candidate.Holder, t *term) *observation {
 // nameOfAnother returns the identity of a holder that is not this candidate, so that client-go does not take it for its own.
 func (l *Lock) nameOfAnother(identity string) string {
 	if identity == l.cfg.Identity {
-		return identity + " (another process)"
+		return identity + ofAnotherProcess
 	}
 	return identity
+}
+
+const ofAnotherProcess = " (another process)"
+
+// IsIdentity reports whether the holder in a record is the identity of a leader, and not a name that this Lock has made up.
+func (l *Lock) IsIdentity(holder string) bool {
+	return holder != "" && holder != candidate.UnknownHolder && holder != l.cfg.Identity+ofAnotherProcess
 }
 
 // encode sets the raw bytes. They contain the expiry because RenewTime has whole seconds only, and could not tell two renewals

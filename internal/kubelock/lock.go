@@ -68,6 +68,9 @@ func (l *Lock) Epoch() uint64 {
 
 func (l *Lock) Collector() prometheus.Collector { return l.metrics }
 
+// Metrics returns the Config.LastMetrics of the next Lock.
+func (l *Lock) Metrics() *leadermetrics.Metrics { return l.metrics }
+
 func (l *Lock) Check() error { return l.candidate.Check() }
 
 func (l *Lock) Proclaim(ctx context.Context, value string) error {
@@ -110,6 +113,9 @@ func (l *Lock) RecordEvent(s string) {
 		}
 		if t != nil && t.abandon != nil {
 			t.abandon()
+		}
+		if l.isReleaseDue(t) && !l.hasCampaign { // The owner of a Campaign knows more about the work, and decides for itself.
+			l.ReleaseAfterMargin()
 		}
 	}
 	l.recordEvent(corev1.EventTypeNormal, "LeaderElection", l.cfg.Identity+" "+s)

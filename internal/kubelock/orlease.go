@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -30,6 +31,9 @@ type orLeaseStore struct {
 	freeSince time.Time
 
 	redisLog, waitLog outage.Tracker
+
+	// lacksRedis is true while this candidate follows, and its last read of Redis has failed.
+	lacksRedis atomic.Bool
 }
 
 // Logs and metrics use these names for the stores.
@@ -49,6 +53,7 @@ func newOrLeaseStore(l *Lock) (store, error) {
 			return t.held() && t.Lease.(*orLeaseTerm).problem(name) != nil
 		})
 	}
+	l.metrics.AddFollower(l.candidate.Election, s.lacksRedis.Load)
 	return s, nil
 }
 
@@ -283,6 +288,7 @@ func (s *orLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) (
 	}
 	s.epoch, s.freeSince = claim.Epoch, time.Time{}
 	s.redisLog, s.waitLog = outage.Tracker{}, outage.Tracker{}
+	s.lacksRedis.Store(false)
 	t := newOrLeaseTerm(s, won, holding, claim, sent)
 	won.Lease = t
 	if s.redisErr == nil { // The copy is stored now, so that the work finds its term in Redis when it begins.
@@ -293,5 +299,5 @@ func (s *orLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) (
 		return nil, errors.New("the Kubernetes Lease was confirmed too late")
 	}
 	t.start()
-	return &term{Term: won, abandon: t.abandon}, nil
+	return &term{Term: won, abandon: t.abandon, shorten: t.shorten}, nil
 }

@@ -21,6 +21,7 @@ func (s *orLeaseStore) logRedis(err error) {
 	if errors.Is(err, context.Canceled) {
 		return
 	}
+	s.lacksRedis.Store(err != nil)
 	switch news, lasted := s.redisLog.Record(err != nil, time.Now()); {
 	case news == outage.Begins:
 		s.info("Redis cannot be used; following the Kubernetes Lease alone", "reason", candidate.Explain(err))

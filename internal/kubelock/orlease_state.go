@@ -52,7 +52,7 @@ type leaseState struct {
 	// claim is what every write says. It never has a mark, because each write chooses its own.
 	claim kubelease.Claim
 
-	// validUntil is when the last confirmed write expires. It only grows.
+	// validUntil is when the last confirmed write expires. It only grows, until the term is shortened at its end.
 	validUntil boottime.Instant
 
 	// marked is the copy that the last sent write names. markValidUntil is zero until a write with that mark is confirmed.

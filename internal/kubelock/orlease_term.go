@@ -217,3 +217,22 @@ func (t *orLeaseTerm) abandon() {
 	}
 	t.renewers.Wait()
 }
+
+// shorten makes a term that was abandoned expire after ttl in both stores. The term first stops counting on the longer validity.
+func (t *orLeaseTerm) shorten(ctx context.Context, ttl time.Duration) (err error) {
+	t.mu.Lock()
+	claim, latest, isLeaseValid := t.lease.claim, t.redis.copy, t.lease.validUntil.Until() > 0
+	if end := boottime.Now().Add(t.store.cfg.Manager.Validity(ttl)); t.lease.validUntil.After(end) {
+		t.lease.validUntil = end
+	}
+	t.checkValidity()
+	t.mu.Unlock()
+	if latest != nil && latest.Held() {
+		err = latest.Extend(ctx, ttl)
+	}
+	if isLeaseValid { // abandon has stopped counting on the mark, so this write needs none.
+		claim.Stated = ttl
+		_, err = t.holding.Renew(ctx, claim)
+	}
+	return err
+}

@@ -18,14 +18,24 @@ type term struct {
 	// abandon tells the store that the elector has stopped leading. It has no effect after a release, and may be nil.
 	abandon func()
 
+	// shorten makes the lease expire after this time. It is nil for a store that cannot do that.
+	shorten func(context.Context, time.Duration) error
+
 	led       bool      // The elector has reported that it leads, so a loss must end its work.
 	unwatch   func()    // unwatch ends the watch for a loss. It is set together with led.
 	renewedAt time.Time // The acquisition counts as the first renewal.
 	givesUpAt time.Time // While renewals fail, the elector gives up at this time. Otherwise the time is zero.
+
+	renewDeadline  time.Duration // No renewal of the elector has had more time.
+	wasInterrupted bool          // A step-down has ended a context that the program had not ended.
+	isReleaseDue   bool          // The elector has asked for the release, which waits for the work.
 }
 
 // held reports whether the lease of t is valid now. t may be nil.
 func (t *term) held() bool { return t != nil && t.Held() }
+
+// isSteppingDown reports whether the leader of t has stepped down, and still holds the lease. t may be nil.
+func (t *term) isSteppingDown() bool { return t.held() && t.led && t.SteppedDown() }
 
 var (
 	errTermLost = errors.New("the lease was lost, and the elector has not stopped leading yet")
@@ -130,12 +140,22 @@ func (l *Lock) releaseLost() {
 	}
 }
 
-// ReleaseStopped releases the last term if it was lost, or if its leader has stepped down without ReleaseOnCancel. The work must have
-// returned.
+// ReleaseStopped releases the last term if it was lost, or if its leader has stepped down. The work must have returned.
 func (l *Lock) ReleaseStopped() {
 	t := l.stopped.Load()
 	l.releaseLost()
-	if t.held() && t.led && t.SteppedDown() && t.unlock(context.Background()) == nil {
+	l.releaseSteppedDown(t)
+}
+
+// releaseSteppedDown releases t, which may be nil, if it has stepped down and is still held.
+func (l *Lock) releaseSteppedDown(t *term) {
+	if !t.isSteppingDown() {
+		return
+	}
+	l.mu.Lock()
+	l.last = t.summary() // The others get their turn from now on.
+	l.mu.Unlock()
+	if t.unlock(context.Background()) == nil {
 		l.info("Released the lease", "epoch", t.Epoch)
 	}
 }

@@ -82,6 +82,7 @@ func (l *Lock) acquire(ctx context.Context, ler rl.LeaderElectionRecord) error {
 
 // renew renews the lease of t, and tells the work of a leader that has to step down.
 func (l *Lock) renew(ctx context.Context, t *term) error {
+	l.recordDeadline(ctx, t)
 	ctx, cancel := context.WithTimeout(ctx, callTimeout(t.LeaseDuration()))
 	defer cancel()
 	err := t.Lease.Extend(ctx, t.LeaseDuration())
@@ -102,10 +103,11 @@ func callTimeout(ttl time.Duration) time.Duration { return ttl / 3 }
 
 // release releases the lease if this candidate holds it. It never touches the lease of another candidate, whose record client-go
 // may have read just before. When our validity is over there is nothing to release, and release returns without the network, so
-// that it does not delay the end of the work. An elector that has given up releases nothing either: its work still runs.
+// that it does not delay the end of the work. An elector that has given up releases nothing either, nor does one that a
+// step-down has cancelled: its work still runs.
 func (l *Lock) release(ctx context.Context) error {
 	t := l.currentTerm()
-	if !t.held() || l.hasGivenUp(t) {
+	if !t.held() || l.hasGivenUp(t) || l.postponeRelease(t) {
 		return nil
 	}
 	l.cancelContexts(t, redlock.ErrNotHeld) // The work must be told before others can lead.

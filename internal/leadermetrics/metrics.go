@@ -21,7 +21,10 @@ type Metrics struct {
 const subsystem = "redlock_leader_election"
 
 // Attach gives c its metrics, and returns them. Gauges are computed when they are collected.
-func Attach(c *candidate.Candidate) *Metrics {
+func Attach(c *candidate.Candidate) *Metrics { return AttachAfter(c, nil) }
+
+// AttachAfter is Attach for a candidate that goes on with the counters of an earlier one. earlier may be nil.
+func AttachAfter(c *candidate.Candidate, earlier *Metrics) *Metrics {
 	labels := prometheus.Labels{"name": c.Election}
 	gauge := func(name, help string, value func(*candidate.Term) float64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
@@ -52,6 +55,9 @@ func Attach(c *candidate.Candidate) *Metrics {
 			Help: "Terms of this candidate that ended by losing the lease. 'name' is the election; 'reason' is expired, unreachable or gone.",
 		}, []string{"reason"}),
 	}
+	if earlier != nil {
+		m.transitions, m.renewals, m.losses = earlier.transitions, earlier.renewals, earlier.losses
+	}
 	for _, reason := range []redlock.LossReason{redlock.LossExpired, redlock.LossUnreachable, redlock.LossGone} {
 		m.losses.WithLabelValues(string(reason))
 	}
@@ -74,11 +80,23 @@ func Attach(c *candidate.Candidate) *Metrics {
 
 // AddStore adds the gauge for one of the two stores of a candidate. Call it before m is registered.
 func (m *Metrics) AddStore(election, store string, isMissing func() bool) {
-	m.all = append(m.all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+	m.addCondition(isMissing, prometheus.GaugeOpts{
 		Subsystem: subsystem, Name: "store_missing", ConstLabels: prometheus.Labels{"name": election, "store": store},
 		Help: "1 while this candidate leads on the other store alone, 0 otherwise. 'name' is the election; 'store' is lease or redis.",
-	}, func() float64 {
-		if isMissing() {
+	})
+}
+
+// AddFollower adds the gauge for a follower that has two stores. Call it before m is registered.
+func (m *Metrics) AddFollower(election string, lacksRedis func() bool) {
+	m.addCondition(lacksRedis, prometheus.GaugeOpts{
+		Subsystem: subsystem, Name: "follower_lacks_redis", ConstLabels: prometheus.Labels{"name": election},
+		Help: "1 while this candidate follows and cannot use Redis, 0 otherwise. 'name' is the election.",
+	})
+}
+
+func (m *Metrics) addCondition(holds func() bool, opts prometheus.GaugeOpts) {
+	m.all = append(m.all, prometheus.NewGaugeFunc(opts, func() float64 {
+		if holds() {
 			return 1
 		}
 		return 0

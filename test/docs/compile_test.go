@@ -47,6 +47,8 @@ var imports = map[string]string{
 	"klog":           "k8s.io/klog/v2",
 	"metricsserver":  "sigs.k8s.io/controller-runtime/pkg/metrics/server",
 	"http":           "net/http",
+	"fake":           "k8s.io/client-go/kubernetes/fake",
+	"miniredis":      "github.com/alicebob/miniredis/v2",
 	"log":            "log",
 	"metav1":         "k8s.io/apimachinery/pkg/apis/meta/v1",
 	"rand":           "crypto/rand",

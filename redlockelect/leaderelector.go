@@ -1,0 +1,119 @@
+package redlockelect
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-logr/logr"
+	"k8s.io/client-go/tools/leaderelection"
+	"k8s.io/klog/v2"
+
+	"github.com/ndyakov/go-redlock/internal/backoff"
+)
+
+// LeaderElector has the methods of client-go's type of that name. [Elector.NewLeaderElector] returns one. It is safe for concurrent
+// use, but only one Run may be active at a time.
+type LeaderElector struct {
+	elector  *Elector
+	settings settings
+	config   leaderelection.LeaderElectionConfig
+
+	stock  *leaderelection.LeaderElector // This one elects if Redis has no address.
+	latest atomic.Pointer[run]           // It is nil before the first Run with Redis.
+}
+
+// NewLeaderElector replaces leaderelection.NewLeaderElector. It reads the flags and the variables, and returns an error for what would
+// make [Elector.RunOrDie] panic. It does not use the network.
+func (e *Elector) NewLeaderElector(config leaderelection.LeaderElectionConfig) (*LeaderElector, error) {
+	le := &LeaderElector{elector: e, config: config}
+	if err := le.check(); err != nil {
+		return nil, fmt.Errorf("redlockelect: %w", err)
+	}
+	return le, nil
+}
+
+func (le *LeaderElector) check() (err error) {
+	if le.stock, err = leaderelection.NewLeaderElector(le.config); err != nil {
+		return err
+	}
+	if le.settings, err = le.elector.readSettings(); err != nil || !le.settings.hasRedis() {
+		return err
+	}
+	if _, err := le.elector.newRun(le.settings, le.config, klog.Background().WithName("redlock")); err != nil {
+		return err
+	}
+	le.elector.redis.leave()
+	return nil
+}
+
+// Run takes part in the election as [Elector.RunOrDie] describes, and also gives config.WatchDog its elector. If a file with a password
+// or a certificate has become unreadable, it logs that, waits for a RetryPeriod, and ends as after a term.
+func (le *LeaderElector) Run(ctx context.Context) {
+	if err := le.run(ctx); err != nil {
+		loggerOf(ctx).Error(err, "Cannot take part in the election")
+		backoff.Sleep(ctx, le.config.RetryPeriod)
+		le.config.Callbacks.OnStoppedLeading()
+	}
+}
+
+func loggerOf(ctx context.Context) logr.Logger { return klog.FromContext(ctx).WithName("redlock") }
+
+func (le *LeaderElector) run(ctx context.Context) error {
+	e, logger := le.elector, loggerOf(ctx)
+	e.warnOfMistakes(ctx, le.settings, logger)
+	if !le.settings.hasRedis() {
+		logger.Info("Electing with a Kubernetes Lease: Redis has no address")
+		le.watch(le.stock)
+		le.stock.Run(ctx)
+		return nil
+	}
+	r, err := e.newRun(le.settings, le.config, logger)
+	if err != nil {
+		return fmt.Errorf("redlockelect: %w", err)
+	}
+	defer e.redis.leave()
+	le.latest.Store(r)
+	le.watch(r.stock)
+	r.elect(ctx)
+	return nil
+}
+
+func (le *LeaderElector) watch(stock *leaderelection.LeaderElector) {
+	if dog := le.config.WatchDog; dog != nil {
+		dog.SetLeaderElection(stock)
+	}
+}
+
+// IsLeader reports whether this process leads. With Redis it turns false as soon as the lease is lost.
+func (le *LeaderElector) IsLeader() bool {
+	if r := le.latest.Load(); r != nil {
+		return r.lock.Epoch() != 0
+	}
+	return le.stock.IsLeader()
+}
+
+// GetLeader returns the identity of the leader that was observed last, or "". With Redis it returns the identity of this process only
+// while that leads.
+func (le *LeaderElector) GetLeader() string {
+	r := le.latest.Load()
+	if r == nil {
+		return le.stock.GetLeader()
+	}
+	if le.IsLeader() {
+		return r.lock.Identity()
+	}
+	if last := r.callbacks.lastLeader.Load(); last != nil && *last != r.lock.Identity() {
+		return *last
+	}
+	return ""
+}
+
+// Check returns an error if this process was the leader, and has not renewed its lease for a LeaseDuration and this much longer.
+func (le *LeaderElector) Check(maxTolerableExpiredLease time.Duration) error {
+	if r := le.latest.Load(); r != nil {
+		return r.stock.Check(maxTolerableExpiredLease)
+	}
+	return le.stock.Check(maxTolerableExpiredLease)
+}
