@@ -109,8 +109,9 @@ func TestWarmControllerReconcilesInItsTermOnly(t *testing.T) {
 	if err := <-ended; !errors.Is(err, election.ErrLost) {
 		t.Errorf("the manager ended with %v", err)
 	}
+	wait.For(t, "the queue shuts down", queue.ShuttingDown) // After a loss, Start does not wait for the controller.
 	queue.Add(request("late"))
-	if _, ok := done.epochOf("late"); ok || !queue.ShuttingDown() {
+	if _, ok := done.epochOf("late"); ok || queue.Len() > 0 {
 		t.Error("the controller continues after the loss")
 	}
 }
