@@ -123,7 +123,8 @@ func storeMetrics(t *testing.T, m *redlock.Manager) prometheus.Collector {
 		lock.Collector().Collect(all)
 		close(all)
 		for metric := range all {
-			if strings.Contains(metric.Desc().String(), "store_missing") { // the others would say that nobody leads
+			name := metric.Desc().String()
+			if strings.Contains(name, "store_missing") || strings.Contains(name, "follower_lacks_redis") { // The others would say that nobody leads.
 				stores <- metric
 			}
 		}
