@@ -49,7 +49,7 @@ test: redis-server c-compiler ## the quick tests of every product package, with 
 
 .PHONY: test-long
 test-long: redis-server c-compiler prometheus sqlite3 interpreters ## the tests with the build tag long, which need other programs or much time, and the suites in test/
-	@GO="$(GO)" hack/test-long.sh $(RACE) $(TESTFLAGS)
+	@GO="$(GO)" hack/test-long.sh $(RACE) -timeout 15m $(TESTFLAGS)
 	$(GO) test $(RACE) -p 1 $(TESTFLAGS) ./test/... ./hack/... ./internal/testkit/...
 	$(GO) -C examples/cron test $(RACE) $(TESTFLAGS) ./...
 
