@@ -21,7 +21,7 @@ var dayRows = []row{
 	},
 	{
 		name: "day-sigterm", title: "SIGTERM", stage: days, prepare: twoReplicas,
-		measure: dayDespite((*replica).delete), limit: &limit{newObject: 3 * time.Second, moreForShards: 5 * time.Second},
+		measure: dayDespite((*replica).delete), limit: &limit{newObject: 3 * time.Second, moreForShards: 5 * time.Second, isBoundByWrites: true},
 	},
 	{
 		name: "day-node-lost", title: "a node is lost", stage: days, prepare: twoReplicas,

@@ -35,6 +35,7 @@ type limit struct {
 	hasNoExit         bool          // even if the control has one
 	bindsRedisAlone   bool          // as well
 	mustExit          bool          // Exactly one process exits.
+	isBoundByWrites   bool          // The objects wait mostly for their own writes, so on a busy machine the control sets their limit.
 	redisAloneMayExit bool          // Its leader may exit once, whatever the control does.
 
 	// These bounds do not depend on the control.
@@ -74,6 +75,9 @@ func (r row) allows(s setup, control cost) cost {
 	}
 	if r.stage == days {
 		most.newObject += manyWrites
+	}
+	if l.isBoundByWrites {
+		most.newObject = max(most.newObject, control.newObject+backoffSlack)
 	}
 	if s.way.hasShards() {
 		most.newObject += p.scale(l.moreForShards)
