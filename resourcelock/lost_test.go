@@ -51,6 +51,40 @@ func TestElectorThatGivesUpLeavesTheLeaseToExpire(t *testing.T) {
 	})
 }
 
+// readsSlowly delays each read that has time left, as a slow Redis does that needs a new connection.
+type readsSlowly struct {
+	rl.Interface
+	delay *time.Duration
+}
+
+func (r readsSlowly) Get(ctx context.Context) (*rl.LeaderElectionRecord, []byte, error) {
+	if ctx.Err() == nil {
+		time.Sleep(*r.delay)
+	}
+	return r.Interface.Get(ctx)
+}
+
+func TestElectorThatIsCancelledInARenewalReleasesAfterItsDeadline(t *testing.T) {
+	inBoth(t, func(t *testing.T, s servers) {
+		m, network := s.remote(t)
+		forwarder, delay := new(opsLock), new(time.Duration)
+		a := newCandidate(t, m, "a", func(_ *resourcelock.Config, lec *leaderelection.LeaderElectionConfig) { lec.Lock = forwarder })
+		forwarder.Interface = readsSlowly{a.lock, delay}
+		a.run(t)
+		time.Sleep(retryPeriod - time.Millisecond)
+		network.each(func(l *bubble.Link) { l.Hold(bubble.ToClient) })
+		time.Sleep(200 * time.Millisecond) // The renewal waits for its answer.
+		*delay = renewDeadline - 100*time.Millisecond
+		a.stop()
+		synctest.Wait()
+		network.mend()
+		<-a.done
+		if s.hasLease() {
+			t.Error("the lease is not released")
+		}
+	})
+}
+
 func TestCancelFuncReleasesALeaseThatIsGone(t *testing.T) {
 	inBoth(t, func(t *testing.T, s servers) {
 		a := newCandidate(t, s.manager(t), "a")

@@ -160,12 +160,17 @@ func (l *Lock) releaseSteppedDown(t *term) {
 	}
 }
 
-// recordFailure records that a call of Update with ctx has not renewed the current term.
+// recordFailure records that a call of Update with ctx has not renewed the current term. An elector that was cancelled does not give
+// up, even if its release takes until after the deadline.
 func (l *Lock) recordFailure(ctx context.Context) {
+	givesUpAt, _ := ctx.Deadline()
+	if errors.Is(ctx.Err(), context.Canceled) {
+		givesUpAt = time.Time{}
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.term != nil {
-		l.term.givesUpAt, _ = ctx.Deadline()
+		l.term.givesUpAt = givesUpAt
 	}
 }
 
