@@ -43,7 +43,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/klog/v2"
 
-	"github.com/ndyakov/go-redlock/internal/kubeapi"
+	"github.com/ndyakov/go-redlock/internal/kube/kubeapi"
 )
 
 // Server is the API server as the clients of one rest.Config see it. [Enable] returns it. It is safe for concurrent use.

@@ -14,7 +14,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
-// internal/kubeapi tests the waiting in virtual time, and test/baddays tests it on real servers.
+// internal/kube/kubeapi tests the waiting in virtual time, and test/baddays tests it on real servers.
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 

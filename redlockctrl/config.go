@@ -15,7 +15,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/leaderflags"
+	"github.com/ndyakov/go-redlock/internal/kube/leaderflags"
 	"github.com/ndyakov/go-redlock/internal/textfile"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/leaderflags"
+	"github.com/ndyakov/go-redlock/internal/kube/leaderflags"
 )
 
 // durations has the values of the flags and variables. A duration that was not given is zero.

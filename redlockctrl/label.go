@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/podlabel"
+	"github.com/ndyakov/go-redlock/internal/kube/podlabel"
 )
 
 // The end of a term waits this long for the removal of the label. After that the next leader removes the label.

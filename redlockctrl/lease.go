@@ -10,7 +10,7 @@ import (
 	"k8s.io/client-go/transport"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
-	"github.com/ndyakov/go-redlock/internal/kubelock"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelock"
 )
 
 // leaseOf returns the Kubernetes Lease that a manager with these options would hold. Its client has no rate limit: the controllers could

@@ -16,9 +16,9 @@ import (
 
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/kubeapi"
-	"github.com/ndyakov/go-redlock/internal/kubelock"
-	"github.com/ndyakov/go-redlock/internal/leaderflags"
+	"github.com/ndyakov/go-redlock/internal/kube/kubeapi"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelock"
+	"github.com/ndyakov/go-redlock/internal/kube/leaderflags"
 	"github.com/ndyakov/go-redlock/internal/leadermetrics"
 	"github.com/ndyakov/go-redlock/internal/redislog"
 	"github.com/ndyakov/go-redlock/resourcelock"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/kubelock"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelock"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/metrics"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/kubelock"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelock"
 )
 
 // lossGrace is how long the Runnables have after a loss. If they return in time the lost lease is released, and the next leader need

@@ -11,8 +11,8 @@ import (
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 	"k8s.io/klog/v2"
 
-	"github.com/ndyakov/go-redlock/internal/kubeapi"
-	"github.com/ndyakov/go-redlock/internal/kubelease"
+	"github.com/ndyakov/go-redlock/internal/kube/kubeapi"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelease"
 )
 
 // WrapTransport is for rest.Config.Wrap. It does what apiwait.Enable does, but only while RunOrDie runs with Redis. Prefer

@@ -9,8 +9,8 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 	"k8s.io/utils/ptr"
 
-	"github.com/ndyakov/go-redlock/internal/kubeapi"
-	"github.com/ndyakov/go-redlock/internal/leaderflags"
+	"github.com/ndyakov/go-redlock/internal/kube/kubeapi"
+	"github.com/ndyakov/go-redlock/internal/kube/leaderflags"
 	"github.com/ndyakov/go-redlock/internal/warning"
 )
 

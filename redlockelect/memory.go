@@ -3,7 +3,7 @@ package redlockelect
 import (
 	"context"
 
-	"github.com/ndyakov/go-redlock/internal/kubelock"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelock"
 	"github.com/ndyakov/go-redlock/internal/leadermetrics"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/kubeapi"
-	"github.com/ndyakov/go-redlock/internal/kubelock"
+	"github.com/ndyakov/go-redlock/internal/kube/kubeapi"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelock"
 )
 
 // run is one campaign with Redis, and its term.

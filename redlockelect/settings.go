@@ -12,7 +12,7 @@ import (
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
 	"github.com/ndyakov/go-redlock/connect"
-	"github.com/ndyakov/go-redlock/internal/leaderflags"
+	"github.com/ndyakov/go-redlock/internal/kube/leaderflags"
 	"github.com/ndyakov/go-redlock/internal/textfile"
 	"github.com/ndyakov/go-redlock/internal/warning"
 )

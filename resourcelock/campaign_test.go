@@ -7,7 +7,7 @@ import (
 
 	"k8s.io/client-go/tools/leaderelection"
 
-	"github.com/ndyakov/go-redlock/internal/kubelock"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelock"
 	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )

@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
-	"github.com/ndyakov/go-redlock/internal/kubelock"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelock"
 )
 
 // Lock is one candidate: it implements client-go's resourcelock.Interface with a lease in Redis. It belongs to one

@@ -3,58 +3,58 @@ package main
 const (
 	leaderStays    = "test/sim/orlease.TestLeaderStays"
 	leaderReplaced = "test/sim/orlease.TestLeaderThatCannotWorkIsReplaced"
-	verdicts       = "internal/kubeapi.TestOutageFollowsFromTheRecentAnswers"
-	reconnects     = "internal/kubeapi.TestAllConnectionsToAServerThatServesNothingAreReplaced"
-	requestsWait   = "internal/kubeapi.TestFailedRequestWaitsAsItsSenderCanBear"
+	verdicts       = "internal/kube/kubeapi.TestOutageFollowsFromTheRecentAnswers"
+	reconnects     = "internal/kube/kubeapi.TestAllConnectionsToAServerThatServesNothingAreReplaced"
+	requestsWait   = "internal/kube/kubeapi.TestFailedRequestWaitsAsItsSenderCanBear"
 )
 
 // apiServerMutants break the rules of docs/design/api-server.md.
 var apiServerMutants = []mutant{
-	{"a revoked token ends no term", leaderReplaced, "internal/kubeapi/monitor.go", []string{
+	{"a revoked token ends no term", leaderReplaced, "internal/kube/kubeapi/monitor.go", []string{
 		"v.untrustedFor() < after",
 		"true"}},
-	{"a second 401 ends the term", leaderStays, "internal/kubeapi/monitor.go", []string{
+	{"a second 401 ends the term", leaderStays, "internal/kube/kubeapi/monitor.go", []string{
 		"v.untrustedFor() < after",
 		"v.untrustedFor() == 0"}},
-	{"a write has no more time than a read", leaderStays, "internal/kubeapi/leasecall.go", []string{
+	{"a write has no more time than a read", leaderStays, "internal/kube/kubeapi/leasecall.go", []string{
 		"if kind == Write {",
 		"if false {"}},
-	{"a slow write closes the connection", "internal/kubeapi.TestPatienceGrowsWhileReconnectingDoesNotHelp", "internal/kubeapi/judge.go", []string{
+	{"a slow write closes the connection", "internal/kube/kubeapi.TestPatienceGrowsWhileReconnectingDoesNotHelp", "internal/kube/kubeapi/judge.go", []string{
 		"h.silence.hasRead && h.untrustedFor()",
 		"h.untrustedFor()"}},
-	{"a connection that answers 500 stays open", reconnects, "internal/kubeapi/judge.go", []string{
+	{"a connection that answers 500 stays open", reconnects, "internal/kube/kubeapi/judge.go", []string{
 		"h.untrustedFor() == 0",
 		"!h.isAway"}},
-	{"a connection that is full of watches stays open", reconnects, "internal/kubeapi/connections.go", []string{
+	{"a connection that is full of watches stays open", reconnects, "internal/kube/kubeapi/connections.go", []string{
 		"closeAll(others)",
 		"closeAll(nil)"}},
-	{"a slow replica makes way", verdicts, "internal/kubeapi/judge.go", []string{
+	{"a slow replica makes way", verdicts, "internal/kube/kubeapi/judge.go", []string{
 		"h.allow(maxSilence)",
 		"probePeriod"}},
-	{"informers flood a server that starts", "internal/kubeapi.TestFiftyInformersShareOnePaceAndOutlastTheStartOfTheServer", "internal/kubeapi/history.go", []string{
+	{"informers flood a server that starts", "internal/kube/kubeapi.TestFiftyInformersShareOnePaceAndOutlastTheStartOfTheServer", "internal/kube/kubeapi/history.go", []string{
 		"o == denied && h.isAway",
 		"false && h.isAway"}},
-	{"only a probe ends an outage", "internal/kubeapi.TestServedRequestEndsTheOutageThoughProbesStillFail", "internal/kubeapi/supervisor.go", []string{
+	{"only a probe ends an outage", "internal/kube/kubeapi.TestServedRequestEndsTheOutageThoughProbesStillFail", "internal/kube/kubeapi/supervisor.go", []string{
 		"!m.queue.repeatOneRead()",
 		"true"}},
-	{"a follower keeps its cache after a restore", "internal/kubeapi.TestRestoreEndsOnlyAProcessThatHasWatched", "internal/kubeapi/election.go", []string{
+	{"a follower keeps its cache after a restore", "internal/kube/kubeapi.TestRestoreEndsOnlyAProcessThatHasWatched", "internal/kube/kubeapi/election.go", []string{
 		"e.hasStaleCache.Load()",
 		"false"}},
-	{"a restore ends no term", leaderReplaced, "internal/kubelease/holding.go", []string{
+	{"a restore ends no term", leaderReplaced, "internal/kube/kubelease/holding.go", []string{
 		"h.hasGoneBack.Store(true)",
 		"h.hasGoneBack.Store(false)"}},
-	{"a write that may have arrived is repeated", requestsWait, "internal/kubeapi/transport.go", []string{
+	{"a write that may have arrived is repeated", requestsWait, "internal/kube/kubeapi/transport.go", []string{
 		" || !w.isRead && !isUnsent(err)",
 		""}},
-	{"a write is repeated after its term", "internal/kubeapi.TestWriteIsNotRepeatedIfItsTermEndsWithTheOutage", "internal/kubeapi/transport.go", []string{
+	{"a write is repeated after its term", "internal/kube/kubeapi.TestWriteIsNotRepeatedIfItsTermEndsWithTheOutage", "internal/kube/kubeapi/transport.go", []string{
 		"!s.isWorking(waiting)",
 		"waiting.Err() != nil"}},
-	{"a dry run deposes the leader", leaderStays, "internal/kubelock/orlease.go", []string{
+	{"a dry run deposes the leader", leaderStays, "internal/kube/kubelock/orlease.go", []string{
 		"if s.object == nil { //",
 		"if true { //",
 		"DryRun(ctx, nil,",
 		"DryRun(ctx, s.object,"}},
-	{"one write of a follower deposes the leader", leaderStays, "internal/orlease/trial.go", []string{
+	{"one write of a follower deposes the leader", leaderStays, "internal/kube/orlease/trial.go", []string{
 		"f.Trial.Writes >= 2",
 		"f.Trial.Writes >= 1"}},
 }

@@ -10,7 +10,7 @@ var crashMutants = []mutant{
 	{"the end of a crashed copy stops the timer", "internal/candidate.TestEndOfACrashedTermEndsNoLockDelay", "internal/candidate/crash.go", []string{
 		"request.KeepsTimer = h.IsCopy",
 		"request.KeepsTimer = false"}},
-	{"an instance outlasts the write of another process", "internal/kubelease.TestInstanceCountsOnlyUntilAnotherProcessWrites", "internal/kubelease/crash.go", []string{
+	{"an instance outlasts the write of another process", "internal/kube/kubelease.TestInstanceCountsOnlyUntilAnotherProcessWrites", "internal/kube/kubelease/crash.go", []string{
 		" || !note.RenewTime.Equal(object.Spec.RenewTime)",
 		""}},
 }

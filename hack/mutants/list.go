@@ -160,10 +160,10 @@ var mutants = append([]mutant{
 	{"a lost lease is released under running work", "redlock.TestLostLeaseIsReleasedByUnlockOrAtTheEndOfItsTTL", "redlock/term.go", []string{
 		"		if !delayed {\n",
 		"		if true {\n"}},
-	{"a step-down releases the lease under running work", "redlockelect.TestNextLeaderNeverBeginsUnderRunningWork", "internal/kubelock/update.go", []string{
+	{"a step-down releases the lease under running work", "redlockelect.TestNextLeaderNeverBeginsUnderRunningWork", "internal/kube/kubelock/update.go", []string{
 		" || l.postponeRelease(t) {",
 		" {"}},
-	{"an elector that has given up releases the lease", "resourcelock.TestElectorThatGivesUpLeavesTheLeaseToExpire", "internal/kubelock/update.go", []string{
+	{"an elector that has given up releases the lease", "resourcelock.TestElectorThatGivesUpLeavesTheLeaseToExpire", "internal/kube/kubelock/update.go", []string{
 		" || l.hasGivenUp(t)",
 		""}},
 	{"a former holder ends a later delay", "redlock.TestLateUnlockDoesNotEndTheDelayOfTheNextHolder", "redlock/delay.go", []string{

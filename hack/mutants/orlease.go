@@ -6,24 +6,24 @@ const majorityOfLeader = "resourcelock.TestOrLeaseNeedsItsProofOnAMajorityOfTheL
 // orLeaseMutants break the rules of docs/design/or-lease.md.
 var orLeaseMutants = []mutant{
 	// 1. A term begins with the Lease alone.
-	{"a Lease is taken before its duration", randomFaults, "internal/orlease/follower.go", []string{
+	{"a Lease is taken before its duration", randomFaults, "internal/kube/orlease/follower.go", []string{
 		"f.Unchanged >= f.Lease.Duration",
 		"f.Unchanged >= f.Lease.Duration/2"}},
-	{"a new term needs Redis", "test/sim/orlease.TestBadDaysCostWhatTheyCostALease", "internal/orlease/follower.go", []string{
+	{"a new term needs Redis", "test/sim/orlease.TestBadDaysCostWhatTheyCostALease", "internal/kube/orlease/follower.go", []string{
 		"case f.IsExpired() && !f.Lease.NeedsRedis:",
 		"case f.IsExpired() && !f.Lease.NeedsRedis && f.Redis != Unknown:"}},
-	{"the epoch on the Lease is no floor", "resourcelock.TestOrLeaseIsSupersededAlsoWithoutRedis", "internal/kubelock/orlease.go", []string{
+	{"the epoch on the Lease is no floor", "resourcelock.TestOrLeaseIsSupersededAlsoWithoutRedis", "internal/kube/kubelock/orlease.go", []string{
 		"	attempt.Floor = s.epoch\n",
 		""}},
-	{"a failed read begins the wait again", "test/sim/orlease.TestBadDaysCostWhatTheyCostALease", "internal/orlease/follower.go", []string{
+	{"a failed read begins the wait again", "test/sim/orlease.TestBadDaysCostWhatTheyCostALease", "internal/kube/orlease/follower.go", []string{
 		"{ f.HasFailed = true }",
 		"{ f.HasFailed, f.Unchanged = true, 0 }"}},
 
 	// 2. The mark.
-	{"a marked Lease states the LeaseDuration", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/kubelease/format.go", []string{
+	{"a marked Lease states the LeaseDuration", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/kube/kubelease/format.go", []string{
 		"cmp.Or(claim.Stated, claim.LeaseDuration)",
 		"min(cmp.Or(claim.Stated, claim.LeaseDuration), claim.LeaseDuration)"}},
-	{"a leader lives on Redis for any time", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/orlease/leader.go", []string{
+	{"a leader lives on Redis for any time", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/kube/orlease/leader.go", []string{
 		"min(v.Mark, v.Copy)",
 		"v.Copy"}},
 	{"a copy is renewed on any server", "resourcelock.TestOrLeaseLivesOnNoOtherServerThanTheMarkedOne", "redlock/hook.go", []string{
@@ -31,20 +31,20 @@ var orLeaseMutants = []mutant{
 		"return false && "}},
 
 	// 3. The mark is given up first, and only while the API server answers.
-	{"a leader counts on its mark until the removal is confirmed", "resourcelock.TestOrLeaseGivesUpItsMarkBeforeItRemovesIt", "internal/kubelock/orlease_renew.go", []string{
+	{"a leader counts on its mark until the removal is confirmed", "resourcelock.TestOrLeaseGivesUpItsMarkBeforeItRemovesIt", "internal/kube/kubelock/orlease_renew.go", []string{
 		"	t.setMark(t.nextMark(apiHasAnswered))\n	if t.lease.marked != orlease.NoCopy {",
 		"	next := t.nextMark(apiHasAnswered)\n	if next != orlease.NoCopy {\n		t.setMark(next)",
 		"	case kubelease.EndsTerm(err):",
 		"	case err == nil && claim.Mark == nil:\n		t.lease.validUntil = sent.Add(claim.LeaseDuration)\n		t.setMark(orlease.NoCopy)\n	case kubelease.EndsTerm(err):"}},
-	{"a silent Redis is given up without the API server", "test/sim/orlease.TestLeaderStays", "internal/orlease/leader.go", []string{
+	{"a silent Redis is given up without the API server", "test/sim/orlease.TestLeaderStays", "internal/kube/orlease/leader.go", []string{
 		"l.RedisAnswers || keepsSilentCopy",
 		"l.RedisAnswers || keepsSilentCopy && false"}},
-	{"a silent Redis is never given up", "test/sim/orlease.TestBadDaysCostWhatTheyCostALease", "internal/orlease/leader.go", []string{
+	{"a silent Redis is never given up", "test/sim/orlease.TestBadDaysCostWhatTheyCostALease", "internal/kube/orlease/leader.go", []string{
 		" && !l.APIHasAnswered",
 		""}},
 
 	// 4. The proof.
-	{"a marked Lease is taken without a vacancy check", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/orlease/follower.go", []string{
+	{"a marked Lease is taken without a vacancy check", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/kube/orlease/follower.go", []string{
 		"case f.HasCopyEnded && (",
 		"case ("}},
 	{"any server gives a vacancy check", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/wire/place.go", []string{
@@ -56,16 +56,16 @@ var orLeaseMutants = []mutant{
 	{"other nodes of Redlock give a vacancy check", majorityOfLeader, "internal/wire/place.go", []string{
 		"if len(p.Servers) == 0 {",
 		"if len(p.Servers) == 0 || p.ReplID == Majority {"}},
-	{"one node of Redlock gives a vacancy check", majorityOfLeader, "internal/kubelock/orlease.go", []string{
+	{"one node of Redlock gives a vacancy check", majorityOfLeader, "internal/kube/kubelock/orlease.go", []string{
 		"case quorum < s.mark.Quorum:",
 		"case false:"}},
-	{"a copy is known by the name on the Lease", "resourcelock.TestOrLeaseKnowsTheCopyAfterTheHolderIsRenamed", "internal/kubelock/orlease.go", []string{
+	{"a copy is known by the name on the Lease", "resourcelock.TestOrLeaseKnowsTheCopyAfterTheHolderIsRenamed", "internal/kube/kubelock/orlease.go", []string{
 		"&& s.mark.Names(h)",
 		"&& false"}},
 	{"another database gives a vacancy check", "resourcelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "internal/wire/place.go", []string{
 		"r.Counter < p.Epoch",
 		"false"}},
-	{"another name gives a vacancy check", "resourcelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "internal/kubelock/orlease.go", []string{
+	{"another name gives a vacancy check", "resourcelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "internal/kube/kubelock/orlease.go", []string{
 		"s.mark.Election != s.candidate.Election",
 		"false"}},
 	{"a damaged counter spoils the epochs", "test/sim/orlease.TestHarmToRedisDelaysNoLeader", "redlock/hook.go", []string{
@@ -77,15 +77,15 @@ var orLeaseMutants = []mutant{
 	{"a copy ends the lock delay that it has skipped", "resourcelock.TestOrLeaseLeavesTheLockDelayThatItsCopyHasSkipped", "redlock/hook.go", []string{
 		"r.KeepsTimer = !r.Copy.IsVacancyCheck",
 		"r.KeepsTimer = false && !r.Copy.IsVacancyCheck"}},
-	{"a leader of an earlier release needs no vacancy check", "resourcelock.TestOrLeaseNeedsRedisAfterATermThatBeganWithBothStores", "internal/kubelease/format.go", []string{
+	{"a leader of an earlier release needs no vacancy check", "resourcelock.TestOrLeaseNeedsRedisAfterATermThatBeganWithBothStores", "internal/kube/kubelease/format.go", []string{
 		"l.NeedsRedis = note.Epoch != Epoch(object)",
 		"l.NeedsRedis = false"}},
 
 	// 5. Only the Lease ends a term.
-	{"a leader that has lost Redis stops", "test/sim/orlease.TestLeaderStays", "internal/kubelock/orlease_term.go", []string{
+	{"a leader that has lost Redis stops", "test/sim/orlease.TestLeaderStays", "internal/kube/kubelock/orlease_term.go", []string{
 		"if v.Left() <= 0 {",
 		"if v.Left() <= 0 || t.redis.copy != nil && !t.redis.copy.Held() {"}},
-	{"a leader takes back a Lease that a later holder has released", "resourcelock.TestOrLeaseEndsAfterALaterHolderHasReleasedTheLease", "internal/kubelease/holding.go", []string{
+	{"a leader takes back a Lease that a later holder has released", "resourcelock.TestOrLeaseEndsAfterALaterHolderHasReleasedTheLease", "internal/kube/kubelease/holding.go", []string{
 		"return acquired != nil && ",
 		"return false && acquired != nil && "}},
 }

@@ -11,7 +11,7 @@ import (
 
 	"k8s.io/utils/ptr"
 
-	"github.com/ndyakov/go-redlock/internal/kubelease"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelease"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )

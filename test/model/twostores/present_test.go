@@ -3,7 +3,7 @@
 package twostores
 
 import (
-	"github.com/ndyakov/go-redlock/internal/orlease"
+	"github.com/ndyakov/go-redlock/internal/kube/orlease"
 	"github.com/ndyakov/go-redlock/internal/wire"
 )
 

@@ -2,7 +2,7 @@
 
 package twostores
 
-import "github.com/ndyakov/go-redlock/internal/orlease"
+import "github.com/ndyakov/go-redlock/internal/kube/orlease"
 
 type operation uint8
 

@@ -2,7 +2,7 @@
 
 package twostores
 
-import "github.com/ndyakov/go-redlock/internal/orlease"
+import "github.com/ndyakov/go-redlock/internal/kube/orlease"
 
 // sights is a set of situations. A search that does not reach those that it is about proves too little.
 type sights uint16

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ndyakov/go-redlock/internal/orlease"
+	"github.com/ndyakov/go-redlock/internal/kube/orlease"
 )
 
 const tick = time.Second

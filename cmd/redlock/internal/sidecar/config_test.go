@@ -12,7 +12,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/ndyakov/go-redlock/election"
-	"github.com/ndyakov/go-redlock/internal/podlabel"
+	"github.com/ndyakov/go-redlock/internal/kube/podlabel"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 

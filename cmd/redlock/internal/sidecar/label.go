@@ -7,7 +7,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/ndyakov/go-redlock/internal/podlabel"
+	"github.com/ndyakov/go-redlock/internal/kube/podlabel"
 )
 
 // NewPodLabel returns a label for the Pod that this process runs in. It finds the API server as kubectl does: by KUBECONFIG,

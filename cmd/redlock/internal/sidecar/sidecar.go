@@ -35,7 +35,7 @@ import (
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/web"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/podlabel"
+	"github.com/ndyakov/go-redlock/internal/kube/podlabel"
 )
 
 // Config describes a sidecar. Election is required.

@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/orlease"
+	"github.com/ndyakov/go-redlock/internal/kube/orlease"
 	"github.com/ndyakov/go-redlock/internal/outage"
 	"github.com/ndyakov/go-redlock/redlock"
 )

@@ -9,7 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
-	"github.com/ndyakov/go-redlock/internal/kubeapi"
+	"github.com/ndyakov/go-redlock/internal/kube/kubeapi"
 )
 
 // ErrTaken means that another candidate has taken the Lease. It may have released it since.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/kubelease"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelease"
 	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock"
 )

@@ -13,9 +13,9 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/kubeapi"
-	"github.com/ndyakov/go-redlock/internal/kubelease"
-	"github.com/ndyakov/go-redlock/internal/orlease"
+	"github.com/ndyakov/go-redlock/internal/kube/kubeapi"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelease"
+	"github.com/ndyakov/go-redlock/internal/kube/orlease"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 

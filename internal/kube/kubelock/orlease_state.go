@@ -7,8 +7,8 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/kubelease"
-	"github.com/ndyakov/go-redlock/internal/orlease"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelease"
+	"github.com/ndyakov/go-redlock/internal/kube/orlease"
 	"github.com/ndyakov/go-redlock/internal/outage"
 	"github.com/ndyakov/go-redlock/internal/wire"
 )

@@ -8,7 +8,7 @@ import (
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 
-	"github.com/ndyakov/go-redlock/internal/kubeapi"
+	"github.com/ndyakov/go-redlock/internal/kube/kubeapi"
 )
 
 // maxSends is how often a request is sent within a LeaseDuration if it gets no answer.

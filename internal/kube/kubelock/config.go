@@ -9,8 +9,8 @@ import (
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/kubeapi"
-	"github.com/ndyakov/go-redlock/internal/kubelease"
+	"github.com/ndyakov/go-redlock/internal/kube/kubeapi"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelease"
 	"github.com/ndyakov/go-redlock/internal/leadermetrics"
 	"github.com/ndyakov/go-redlock/redlock"
 )

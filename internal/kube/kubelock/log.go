@@ -3,7 +3,7 @@ package kubelock
 import (
 	"time"
 
-	"github.com/ndyakov/go-redlock/internal/kubelease"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelease"
 )
 
 // LogStart logs the first line, by which a reader knows what to expect of an outage and of a crash.

@@ -14,7 +14,7 @@ import (
 	coordinationv1client "k8s.io/client-go/kubernetes/typed/coordination/v1"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
-	"github.com/ndyakov/go-redlock/internal/kubeapi"
+	"github.com/ndyakov/go-redlock/internal/kube/kubeapi"
 )
 
 // Config names a Lease and its candidate.

@@ -7,7 +7,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/kubeapi"
+	"github.com/ndyakov/go-redlock/internal/kube/kubeapi"
 	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
 )
 
