@@ -18,7 +18,7 @@ if [ -n "${UPDATE:-}" ]; then
 	go_for_client_go mod tidy -modfile=hack/client-go.mod
 fi
 "$GO" test -modfile=hack/newest.mod -tags newest -vet=off -p 4 "$@" \
-	./redlock/... ./resourcelock ./connect ./election ./electiontest ./redlockctrl ./redlockelect ./fenced ./shards/shardctrl
+	./redlock/... ./resourcelock ./internal/kube/... ./connect ./election ./electiontest ./redlockctrl ./redlockelect ./fenced ./shards/shardctrl
 "$GO" test -modfile=hack/newest.mod -tags newest -vet=off "$@" ./test/clients
 "$GO" test -modfile=hack/newest.mod -tags newest -vet=off "$@" -run '^TestClusterClient' ./test/acl
 # For the packages with Kubernetes, go vet checks that they use nothing newer.
@@ -28,4 +28,5 @@ GOTOOLCHAIN=go$("$GO" list -m -f '{{.GoVersion}}') "$GO" test -vet=off "$@" ./co
 # client of controller-runtime, which does not compile with client-go v0.38 yet. So fenced is only built.
 latest=(-modfile=hack/client-go.mod '-gcflags=k8s.io/...=-N -l') # Kubernetes compiles faster without optimization
 go_for_client_go build "${latest[@]}" ./fenced
-go_for_client_go test "${latest[@]}" -vet=off -p 4 "$@" ./resourcelock ./election ./electiontest ./redlockctrl ./redlockelect ./shards/...
+go_for_client_go test "${latest[@]}" -vet=off -p 4 "$@" \
+	./resourcelock ./internal/kube/... ./election ./electiontest ./redlockctrl ./redlockelect ./shards/...

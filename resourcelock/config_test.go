@@ -19,6 +19,7 @@ import (
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 	"k8s.io/klog/v2"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -121,15 +122,15 @@ func TestShorterLeaseDurationThanTheElectorsIsRefused(t *testing.T) {
 			defer mu.Unlock()
 			logged += line + "\n"
 		}, funcr.Options{}))
-		s := newServers(t, 1)
+		s := redisnodes.Start(t, 1)
 		candidateWith := func(d time.Duration) *candidate {
-			return newCandidate(t, s.manager(t), d.String(), func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) {
+			return newCandidate(t, s.Manager(t), d.String(), func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) {
 				cfg.LeaseDuration = d
 			}).runIn(t, ctx)
 		}
 		short := candidateWith(2 * time.Second)
 		time.Sleep(time.Minute)
-		if len(short.epochs()) > 0 || s.hasLease() {
+		if len(short.epochs()) > 0 || s.HasLease() {
 			t.Errorf("it has led %d times", len(short.epochs()))
 		}
 		mu.Lock()

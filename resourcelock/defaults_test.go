@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -20,16 +21,16 @@ import (
 // With the default durations client-go gives up before the lease is lost.
 func TestContextsEndBeforeTheLeaseHoweverATermEnds(t *testing.T) {
 	for name, end := range map[string]func(servers, network, *candidate){
-		"the network is silent":   func(_ servers, n network, _ *candidate) { n.silence() },
-		"connections are refused": func(_ servers, n network, _ *candidate) { n.each((*bubble.Link).Cut) },
-		"the lease is deleted":    func(s servers, _ network, _ *candidate) { s.deleteLease() },
+		"the network is silent":   func(_ servers, n network, _ *candidate) { n.Silence() },
+		"connections are refused": func(_ servers, n network, _ *candidate) { n.Each((*bubble.Link).Cut) },
+		"the lease is deleted":    func(s servers, _ network, _ *candidate) { s.DeleteLease() },
 		"the elector stops":       func(_ servers, _ network, c *candidate) { c.stop() },
-		"it stops in an outage":   func(_ servers, n network, c *candidate) { n.silence(); c.stop() },
+		"it stops in an outage":   func(_ servers, n network, c *candidate) { n.Silence(); c.stop() },
 	} {
 		for _, release := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, ReleaseOnCancel %v", name, release), func(t *testing.T) {
-				inBoth(t, func(t *testing.T, s servers) {
-					m, n := s.remote(t)
+				redisnodes.InBoth(t, func(t *testing.T, s servers) {
+					m, n := s.Remote(t)
 					a := newCandidate(t, m, "a", func(_ *resourcelock.Config, c *leaderelection.LeaderElectionConfig) {
 						c.ReleaseOnCancel = release
 					})
@@ -63,13 +64,13 @@ func (drainingServer) Start(ctx context.Context) error {
 }
 
 func TestManagerThatDrainsDuringAnOutageEndsItsWorkBeforeAnotherLeads(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
 		d := new(diary)
-		m, n := s.remote(t)
+		m, n := s.Remote(t)
 		stop := startReplica(t, m, "a", d, drainingServer{})
 		time.Sleep(500 * time.Millisecond)
-		startReplica(t, s.manager(t), "b", d)
-		n.silence()
+		startReplica(t, s.Manager(t), "b", d)
+		n.Silence()
 		time.Sleep(5 * time.Second)
 		stop()
 		time.Sleep(time.Minute)
@@ -81,15 +82,15 @@ func TestManagerThatDrainsDuringAnOutageEndsItsWorkBeforeAnotherLeads(t *testing
 
 func TestWaitingFollowerNoticesThatAKeyWithALongTTLIsDeleted(t *testing.T) {
 	for _, ttl := range []time.Duration{0, time.Hour} {
-		inBoth(t, func(t *testing.T, s servers) {
+		redisnodes.InBoth(t, func(t *testing.T, s servers) {
 			for _, server := range s {
 				if _ = server.Set("{ns/name}:lease", "set by hand"); ttl > 0 {
 					server.SetTTL("{ns/name}:lease", ttl)
 				}
 			}
-			a := newCandidate(t, s.manager(t), "a", fast).run(t)
+			a := newCandidate(t, s.Manager(t), "a", fast).run(t)
 			time.Sleep(10 * time.Second)
-			s.deleteLease()
+			s.DeleteLease()
 			time.Sleep(leaseDuration)
 			theLeader(t, a)
 		})
@@ -97,12 +98,12 @@ func TestWaitingFollowerNoticesThatAKeyWithALongTTLIsDeleted(t *testing.T) {
 }
 
 func TestManagerEndsItsWorkBeforeANewcomerGetsALeaseThatVanished(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
 		d := new(diary)
-		startReplica(t, s.manager(t), "a", d)
+		startReplica(t, s.Manager(t), "a", d)
 		time.Sleep(500 * time.Millisecond)
-		s.deleteLease()
-		startReplica(t, s.manager(t), "b", d)
+		s.DeleteLease()
+		startReplica(t, s.Manager(t), "b", d)
 		time.Sleep(retryPeriod)
 		if got, want := d.read(), []string{"a begins under epoch 1", "a ends", "b begins under epoch 2"}; !slices.Equal(got, want) {
 			t.Errorf("happened %q, want %q", got, want)

@@ -7,12 +7,9 @@ import (
 	"os"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/alicebob/miniredis/v2"
 	"github.com/go-logr/logr"
-	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
 	"go.uber.org/goleak"
 	"k8s.io/client-go/tools/leaderelection"
@@ -20,7 +17,7 @@ import (
 	"k8s.io/klog/v2"
 	ctrl "sigs.k8s.io/controller-runtime"
 
-	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -42,86 +39,16 @@ const (
 	retryPeriod   = 2 * time.Second // client-go adds up to 120% while it does not lead
 )
 
-// servers are the Redis servers of a bubble: one or three.
-type servers []*miniredis.Miniredis
-
-// newServers starts n servers in the bubble.
-func newServers(t *testing.T, n int) servers {
-	var s servers
-	for range n {
-		m, _ := bubble.Redis(t)
-		s = append(s, m)
-	}
-	return s
-}
-
-// manager returns a Manager with its own connections.
-func (s servers) manager(t *testing.T) *redlock.Manager {
-	t.Helper()
-	var nodes []redlock.Node
-	for _, m := range s {
-		c := redis.NewClient(bubble.Options(bubble.NewLink(m).Dial))
-		t.Cleanup(func() { _ = c.Close() })
-		nodes = append(nodes, c)
-	}
-	return managerOf(t, nodes)
-}
-
-// network is the network between one process and the servers.
-type network []*bubble.Link
-
-// remote returns a Manager, and its network, which a test can interrupt.
-func (s servers) remote(t *testing.T) (*redlock.Manager, network) {
-	t.Helper()
-	var nodes []redlock.Node
-	var links network
-	for _, m := range s {
-		link := bubble.NewLink(m)
-		nodes = append(nodes, link.Client(t))
-		links = append(links, link)
-	}
-	return managerOf(t, nodes), links
-}
-
-func (n network) each(f func(*bubble.Link)) {
-	for _, l := range n {
-		f(l)
-	}
-}
-
-func (n network) silence() { n.each((*bubble.Link).Silence) }
-func (n network) mend()    { n.each((*bubble.Link).Mend) }
-
-func managerOf(t *testing.T, nodes []redlock.Node) *redlock.Manager {
-	t.Helper()
-	m, err := redlock.NewWithConfig(redlock.Config{}, nodes...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = m.Close() })
-	return m
-}
-
-func (s servers) deleteLease() {
-	for _, m := range s {
-		m.Del("{ns/name}:lease")
-	}
-}
+type (
+	servers = redisnodes.Servers
+	network = redisnodes.Network
+)
 
 // expireLease sets the clocks of the servers forward. Unlike a deleted lease, the lease is free at once.
-func (s servers) expireLease() {
+func expireLease(s servers) {
 	for _, m := range s {
 		m.FastForward(leaseDuration)
 	}
-}
-
-func (s servers) hasLease() bool {
-	for _, m := range s {
-		if m.Exists("{ns/name}:lease") {
-			return true
-		}
-	}
-	return false
 }
 
 // candidate is an unmodified LeaderElector with our lock. It records the calls of its callbacks.
@@ -235,15 +162,6 @@ func theLeader(t *testing.T, cs ...*candidate) *candidate {
 func fast(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) { cfg.FastHandover = true }
 
 func equal(a, b []uint64) bool { return fmt.Sprint(a) == fmt.Sprint(b) }
-
-// inBoth runs a test in a bubble with one Redis server, and with three.
-func inBoth(t *testing.T, f func(t *testing.T, s servers)) {
-	for _, n := range []int{1, 3} {
-		t.Run(fmt.Sprintf("%d nodes", n), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { f(t, newServers(t, n)) })
-		})
-	}
-}
 
 func get(t *testing.T, l rl.Interface) *rl.LeaderElectionRecord {
 	t.Helper()

@@ -13,25 +13,26 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
 // It logs an error once per RetryPeriod at most, and waits again afterwards.
 func TestWaitingFollowerSurvivesAnOutage(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		newCandidate(t, s.manager(t), "a", fast).run(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		newCandidate(t, s.Manager(t), "a", fast).run(t)
 		time.Sleep(time.Second)
-		m, network := s.remote(t)
+		m, network := s.Remote(t)
 		ops := new(opsLock)
 		b := newCandidate(t, m, "b", fast, ops.record).run(t)
 		time.Sleep(3 * retryPeriod)
-		network.each((*bubble.Link).Silence)
+		network.Each((*bubble.Link).Silence)
 		start := time.Now()
 		time.Sleep(time.Minute)
 		if n := len(ops.since(start)); n > int(time.Minute/retryPeriod)+1 {
 			t.Errorf("%d calls in a minute of silence", n)
 		}
-		network.mend()
+		network.Mend()
 		time.Sleep(3 * retryPeriod)
 		if got := b.elector.GetLeader(); got != "a" {
 			t.Errorf("b sees %q", got)
@@ -42,7 +43,7 @@ func TestWaitingFollowerSurvivesAnOutage(t *testing.T) {
 // During a handover and a crash, client-go logs at most one error for each candidate that was not the first.
 func TestFollowersDoNotLogErrors(t *testing.T) {
 	for _, mode := range []option{fast, func(*resourcelock.Config, *leaderelection.LeaderElectionConfig) {}} {
-		inBoth(t, func(t *testing.T, s servers) {
+		redisnodes.InBoth(t, func(t *testing.T, s servers) {
 			var mu sync.Mutex
 			var errs []string
 			ctx := klog.NewContext(t.Context(), funcr.New(func(_, line string) {
@@ -55,7 +56,7 @@ func TestFollowersDoNotLogErrors(t *testing.T) {
 			crashed(t, s, "crashed")
 			var cs []*candidate
 			for _, name := range []string{"a", "b", "c"} {
-				cs = append(cs, newCandidate(t, s.manager(t), name, mode).runIn(t, ctx))
+				cs = append(cs, newCandidate(t, s.Manager(t), name, mode).runIn(t, ctx))
 			}
 			time.Sleep(time.Minute)
 			theLeader(t, cs...).stop()

@@ -11,15 +11,16 @@ import (
 	"github.com/alicebob/miniredis/v2/server"
 	"k8s.io/client-go/tools/leaderelection"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
 func TestFollowerWithFastHandoverLeadsAtTheRelease(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		a := newCandidate(t, s.manager(t), "a", fast).run(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		a := newCandidate(t, s.Manager(t), "a", fast).run(t)
 		time.Sleep(time.Second)
-		b := newCandidate(t, s.manager(t), "b", fast).run(t)
+		b := newCandidate(t, s.Manager(t), "b", fast).run(t)
 		time.Sleep(2*retryPeriod + leaseDuration) // b waits in Get; a has renewed a few times
 		if b.elector.GetLeader() != "a" {
 			t.Fatalf("b sees %q", b.elector.GetLeader())
@@ -42,7 +43,7 @@ func TestFollowerWithFastHandoverLeadsAtTheRelease(t *testing.T) {
 // crashed acquires the lease for a holder that never renews or releases it.
 func crashed(t *testing.T, s servers, name string) {
 	t.Helper()
-	m := s.manager(t)
+	m := s.Manager(t)
 	lock := newCandidate(t, m, name).lock
 	if err := lock.Create(t.Context(), recordOf(lock, leaseDuration)); err != nil {
 		t.Fatal(err)
@@ -51,12 +52,12 @@ func crashed(t *testing.T, s servers, name string) {
 }
 
 func TestFollowerWithFastHandoverLeadsAtTheEndOfTheTTL(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
 		crashed(t, s, "crashed")
 		start := time.Now()
 		var cs []*candidate
 		for _, name := range []string{"a", "b", "c"} {
-			cs = append(cs, newCandidate(t, s.manager(t), name, fast).run(t))
+			cs = append(cs, newCandidate(t, s.Manager(t), name, fast).run(t))
 			time.Sleep(300 * time.Millisecond)
 		}
 		led := func(c *candidate) bool { return len(c.epochs()) > 0 }
@@ -81,10 +82,10 @@ func TestFollowerWithFastHandoverLeadsAtTheEndOfTheTTL(t *testing.T) {
 }
 
 func TestGetReportsANewLeaderWithoutWaiting(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		newCandidate(t, s.manager(t), "a").run(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		newCandidate(t, s.Manager(t), "a").run(t)
 		time.Sleep(time.Second)
-		b := newCandidate(t, s.manager(t), "b", fast).run(t)
+		b := newCandidate(t, s.Manager(t), "b", fast).run(t)
 		time.Sleep(10 * time.Millisecond)
 		b.mu.Lock()
 		defer b.mu.Unlock()
@@ -97,14 +98,14 @@ func TestGetReportsANewLeaderWithoutWaiting(t *testing.T) {
 // The lease expired early and was acquired by another candidate. That can take the follower some minutes.
 func TestWaitingFollowerNoticesATakeoverWithoutARelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newServers(t, 1)
-		m := s.manager(t)
+		s := redisnodes.Start(t, 1)
+		m := s.Manager(t)
 		a := newCandidate(t, m, "a", fast).run(t)
 		time.Sleep(time.Second)
-		f := newCandidate(t, s.manager(t), "f", fast).run(t)
+		f := newCandidate(t, s.Manager(t), "f", fast).run(t)
 		time.Sleep(3 * retryPeriod)
-		s.expireLease()
-		newCandidate(t, s.manager(t), "b").run(t)
+		expireLease(s)
+		newCandidate(t, s.Manager(t), "b").run(t)
 		time.Sleep(6 * time.Minute)
 		if got := f.elector.GetLeader(); got != "b" {
 			t.Errorf("the follower reports %q; a has ended: %v", got, a.ended())
@@ -114,8 +115,8 @@ func TestWaitingFollowerNoticesATakeoverWithoutARelease(t *testing.T) {
 
 func TestWaitingFollowerPollsWithoutSubscriptions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newServers(t, 1)
-		holder := s.manager(t).NewLock("{ns/name}:lease", redlock.WithExpiry(time.Hour))
+		s := redisnodes.Start(t, 1)
+		holder := s.Manager(t).NewLock("{ns/name}:lease", redlock.WithExpiry(time.Hour))
 		if err := holder.TryLock(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -130,7 +131,7 @@ func TestWaitingFollowerPollsWithoutSubscriptions(t *testing.T) {
 			}
 			return false
 		})
-		follower := newCandidate(t, s.manager(t), "f", fast, func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) {
+		follower := newCandidate(t, s.Manager(t), "f", fast, func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) {
 			cfg.LeaseDuration = leaseDuration
 		}).run(t)
 		time.Sleep(10 * time.Second)
@@ -150,10 +151,10 @@ func TestWaitingFollowerPollsWithoutSubscriptions(t *testing.T) {
 }
 
 func TestWaitingFollowerStopsWithItsContext(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		newCandidate(t, s.manager(t), "a", fast).run(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		newCandidate(t, s.Manager(t), "a", fast).run(t)
 		time.Sleep(time.Second)
-		b := newCandidate(t, s.manager(t), "b", fast).run(t)
+		b := newCandidate(t, s.Manager(t), "b", fast).run(t)
 		time.Sleep(4 * retryPeriod)
 		start := time.Now()
 		b.stop()
@@ -166,12 +167,12 @@ func TestWaitingFollowerStopsWithItsContext(t *testing.T) {
 
 // RunOrDie in a loop makes a new elector for the same lock each time.
 func TestNextElectorOfAFollowerLearnsWhoLeads(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		newCandidate(t, s.manager(t), "b").run(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		newCandidate(t, s.Manager(t), "b").run(t)
 		time.Sleep(time.Second)
-		lock := newCandidate(t, s.manager(t), "a", fast).lock
+		lock := newCandidate(t, s.Manager(t), "a", fast).lock
 		for range 2 {
-			a := newCandidate(t, s.manager(t), "a", over(lock)).run(t)
+			a := newCandidate(t, s.Manager(t), "a", over(lock)).run(t)
 			time.Sleep(time.Second)
 			if leader := a.elector.GetLeader(); leader != "b" {
 				t.Errorf("after a second the leader is %q, want b", leader)

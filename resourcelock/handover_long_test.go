@@ -8,20 +8,21 @@ import (
 
 	"k8s.io/client-go/tools/leaderelection"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
 // Nobody takes over from a healthy leader.
 func TestLeaseDurationNeedNotBeWholeSeconds(t *testing.T) {
 	for _, d := range []time.Duration{900 * time.Millisecond, 1900 * time.Millisecond} {
-		inBoth(t, func(t *testing.T, s servers) {
+		redisnodes.InBoth(t, func(t *testing.T, s servers) {
 			exact := func(cfg *resourcelock.Config, lec *leaderelection.LeaderElectionConfig) {
 				cfg.LeaseDuration = d
 				lec.LeaseDuration, lec.RenewDeadline, lec.RetryPeriod = d, d-10*time.Millisecond, d/4
 			}
-			a := newCandidate(t, s.manager(t), "a", exact).run(t)
+			a := newCandidate(t, s.Manager(t), "a", exact).run(t)
 			time.Sleep(d / 10)
-			b := newCandidate(t, s.manager(t), "b", exact).run(t)
+			b := newCandidate(t, s.Manager(t), "b", exact).run(t)
 			time.Sleep(time.Minute)
 			if len(a.epochs()) != 1 || a.stops() != 0 || len(b.epochs()) != 0 {
 				t.Fatalf("in a minute a started %v and stopped %d times, b started %v", a.epochs(), a.stops(), b.epochs())
@@ -38,11 +39,11 @@ func TestLeaseDurationNeedNotBeWholeSeconds(t *testing.T) {
 
 // Epochs grow by one, and LeaderTransitions is the epoch less one.
 func TestThirtyHandoversHaveOneLeaderEach(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
 		cs := []*candidate{
-			newCandidate(t, s.manager(t), "a", fast).run(t),
-			newCandidate(t, s.manager(t), "b", fast).run(t),
-			newCandidate(t, s.manager(t), "c", fast).run(t),
+			newCandidate(t, s.Manager(t), "a", fast).run(t),
+			newCandidate(t, s.Manager(t), "b", fast).run(t),
+			newCandidate(t, s.Manager(t), "c", fast).run(t),
 		}
 		time.Sleep(3 * retryPeriod)
 		for i, last := 0, uint64(0); i < 30; i++ {

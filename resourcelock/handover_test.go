@@ -9,15 +9,16 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
 // Epoch and LeaderTransitions grow by one.
 func TestFollowerLeadsAfterAGracefulRelease(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		a := newCandidate(t, s.manager(t), "a").run(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		a := newCandidate(t, s.Manager(t), "a").run(t)
 		time.Sleep(time.Second)
-		b := newCandidate(t, s.manager(t), "b").run(t)
+		b := newCandidate(t, s.Manager(t), "b").run(t)
 		time.Sleep(3 * retryPeriod)
 		if !a.elector.IsLeader() || b.elector.IsLeader() || b.elector.GetLeader() != "a" {
 			t.Fatalf("want a to lead, and b to know: b sees %q", b.elector.GetLeader())
@@ -41,11 +42,11 @@ func TestFollowerLeadsAfterAGracefulRelease(t *testing.T) {
 }
 
 func TestDeletedLeaseEndsTheTerm(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		a := newCandidate(t, s.manager(t), "a").run(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		a := newCandidate(t, s.Manager(t), "a").run(t)
 		time.Sleep(retryPeriod + time.Second)
 		first := a.lock.Epoch()
-		s.deleteLease()
+		s.DeleteLease()
 		start := time.Now()
 		<-a.done
 		if d := time.Since(start); d > renewDeadline+retryPeriod {
@@ -64,11 +65,11 @@ func TestDeletedLeaseEndsTheTerm(t *testing.T) {
 
 // Another candidate led and released while our elector was still retrying.
 func TestLostTermIsNotContinuedUnderAnotherEpoch(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		a := newCandidate(t, s.manager(t), "a").run(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		a := newCandidate(t, s.Manager(t), "a").run(t)
 		time.Sleep(time.Second)
-		s.deleteLease()
-		other := s.manager(t).NewLock("{ns/name}:lease")
+		s.DeleteLease()
+		other := s.Manager(t).NewLock("{ns/name}:lease")
 		if err := other.TryLock(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -80,8 +81,8 @@ func TestLostTermIsNotContinuedUnderAnotherEpoch(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(retryPeriod + time.Second) // free: client-go's renew loop would acquire it
-		if a.elector.IsLeader() || s.hasLease() {
-			t.Fatalf("after the loss a leads: %v; the lease is taken: %v", a.elector.IsLeader(), s.hasLease())
+		if a.elector.IsLeader() || s.HasLease() {
+			t.Fatalf("after the loss a leads: %v; the lease is taken: %v", a.elector.IsLeader(), s.HasLease())
 		}
 		<-a.done
 		if len(a.epochs()) != 1 || a.stops() != 1 {
@@ -93,15 +94,15 @@ func TestLostTermIsNotContinuedUnderAnotherEpoch(t *testing.T) {
 // The candidates remember the highest epoch.
 func TestEpochsGrowWhenRedisComesBackEmpty(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newServers(t, 1)
+		s := redisnodes.Start(t, 1)
 		for range 3 {
-			a := newCandidate(t, s.manager(t), "a").run(t)
+			a := newCandidate(t, s.Manager(t), "a").run(t)
 			time.Sleep(time.Second)
 			a.stop()
 			<-a.done
 		}
-		a := newCandidate(t, s.manager(t), "a").run(t)
-		b := newCandidate(t, s.manager(t), "b").run(t)
+		a := newCandidate(t, s.Manager(t), "a").run(t)
+		b := newCandidate(t, s.Manager(t), "b").run(t)
 		time.Sleep(3 * retryPeriod) // both have observed epoch 4
 		s[0].FlushAll()
 		time.Sleep(leaseDuration + 5*retryPeriod) // the lock delay, between two polls
@@ -118,10 +119,10 @@ func TestEpochsGrowWhenRedisComesBackEmpty(t *testing.T) {
 // Redis cannot be reached for longer than RenewDeadline. Afterwards there is a leader again.
 func TestLeaderStopsInTimeWithoutRedis(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newServers(t, 1)
-		a := newCandidate(t, s.manager(t), "a").run(t)
+		s := redisnodes.Start(t, 1)
+		a := newCandidate(t, s.Manager(t), "a").run(t)
 		time.Sleep(retryPeriod / 2)
-		b := newCandidate(t, s.manager(t), "b").run(t)
+		b := newCandidate(t, s.Manager(t), "b").run(t)
 		time.Sleep(3 * retryPeriod)
 		s[0].SetError("LOADING it is away")
 		start := time.Now()
@@ -144,14 +145,14 @@ func TestLeaderStopsInTimeWithoutRedis(t *testing.T) {
 
 // The leader was paused while another took over, and is cancelled then.
 func TestReleaseDoesNotTouchAnotherLeadersLease(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		a := newCandidate(t, s.manager(t), "a")
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		a := newCandidate(t, s.Manager(t), "a")
 		rec := rl.LeaderElectionRecord{HolderIdentity: "a", LeaseDurationSeconds: 15}
 		if err := a.lock.Create(t.Context(), rec); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(leaseDuration + time.Second) // it was paused
-		b := newCandidate(t, s.manager(t), "b")
+		b := newCandidate(t, s.Manager(t), "b")
 		rec.HolderIdentity = "b"
 		if err := b.lock.Update(t.Context(), rec); err != nil {
 			t.Fatal(err)
@@ -170,8 +171,8 @@ func TestReleaseDoesNotTouchAnotherLeadersLease(t *testing.T) {
 
 func TestReleaseAfterTheEndOfValidityDoesNotUseTheNetwork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newServers(t, 1)
-		a := newCandidate(t, s.manager(t), "a")
+		s := redisnodes.Start(t, 1)
+		a := newCandidate(t, s.Manager(t), "a")
 		if err := a.lock.Create(t.Context(), rl.LeaderElectionRecord{LeaseDurationSeconds: 15}); err != nil {
 			t.Fatal(err)
 		}
@@ -184,8 +185,8 @@ func TestReleaseAfterTheEndOfValidityDoesNotUseTheNetwork(t *testing.T) {
 }
 
 func TestGetAndCreateReportTheStateOfTheLease(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		a, b := newCandidate(t, s.manager(t), "a").lock, newCandidate(t, s.manager(t), "b").lock
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		a, b := newCandidate(t, s.Manager(t), "a").lock, newCandidate(t, s.Manager(t), "b").lock
 		ctx := t.Context()
 		rec := rl.LeaderElectionRecord{HolderIdentity: "a", LeaseDurationSeconds: 15}
 
@@ -235,11 +236,11 @@ func TestGetAndCreateReportTheStateOfTheLease(t *testing.T) {
 
 func TestCreateNeedsAMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newServers(t, 3)
-		m, links := s.remote(t)
+		s := redisnodes.Start(t, 3)
+		m, links := s.Remote(t)
 		b := newCandidate(t, m, "b").lock
 		rec := rl.LeaderElectionRecord{HolderIdentity: "a", LeaseDurationSeconds: 15}
-		if err := newCandidate(t, s.manager(t), "a").lock.Create(t.Context(), rec); err != nil {
+		if err := newCandidate(t, s.Manager(t), "a").lock.Create(t.Context(), rec); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait() // for the third node
@@ -259,12 +260,12 @@ func TestCreateNeedsAMajority(t *testing.T) {
 }
 
 func TestLeaseOfAnEarlierProcessWithTheSameIdentityIsNotOurs(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		old := newCandidate(t, s.manager(t), "pod-0")
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		old := newCandidate(t, s.Manager(t), "pod-0")
 		if err := old.lock.Create(t.Context(), rl.LeaderElectionRecord{LeaseDurationSeconds: 15}); err != nil {
 			t.Fatal(err)
 		}
-		young := newCandidate(t, s.manager(t), "pod-0").run(t)
+		young := newCandidate(t, s.Manager(t), "pod-0").run(t)
 		time.Sleep(leaseDuration - time.Second)
 		if young.elector.IsLeader() || len(young.epochs()) > 0 {
 			t.Fatal("the new process leads by its name")

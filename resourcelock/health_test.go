@@ -13,14 +13,15 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
 func TestOnlyAHealthyElectorLeads(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
 		var passes atomic.Bool
-		a := newCandidate(t, s.manager(t), "a", func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) {
+		a := newCandidate(t, s.Manager(t), "a", func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) {
 			cfg.HealthCheck = func(context.Context) error {
 				if !passes.Load() {
 					return errors.New("no database")
@@ -31,7 +32,7 @@ func TestOnlyAHealthyElectorLeads(t *testing.T) {
 		ctx, cancel := a.lock.Context(t.Context())
 		defer cancel()
 		a.runIn(t, ctx)
-		if time.Sleep(time.Minute); s.hasLease() {
+		if time.Sleep(time.Minute); s.HasLease() {
 			t.Fatal("it has acquired the lease while its check fails")
 		}
 		passes.Store(true)
@@ -46,7 +47,7 @@ func TestOnlyAHealthyElectorLeads(t *testing.T) {
 			t.Errorf("it has stopped after %v with %v", d, cause)
 		}
 		cancel() // The work has stopped.
-		terms, err := election.History(t.Context(), s.manager(t), "ns", "name")
+		terms, err := election.History(t.Context(), s.Manager(t), "ns", "name")
 		if err != nil || len(terms) != 1 || terms[0].Reason != redlock.EndUnhealthy {
 			t.Errorf("the history is %+v, %v", terms, err)
 		}
@@ -55,8 +56,8 @@ func TestOnlyAHealthyElectorLeads(t *testing.T) {
 
 // In a MultiLock the elector would otherwise take the other lock.
 func TestFreeLeaseIsAnErrorUntilTheHealthCheckRunsAndPasses(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		lock := newLockOf(t, resourcelock.Config{Manager: s.manager(t), Name: "name", HealthCheck: func(context.Context) error { return nil }})
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		lock := newLockOf(t, resourcelock.Config{Manager: s.Manager(t), Name: "name", HealthCheck: func(context.Context) error { return nil }})
 		if _, _, err := lock.Get(t.Context()); err == nil || !strings.Contains(err.Error(), "Lock.Context or mgr.Add(lock)") {
 			t.Errorf("Get returns %v", err)
 		}
@@ -64,8 +65,8 @@ func TestFreeLeaseIsAnErrorUntilTheHealthCheckRunsAndPasses(t *testing.T) {
 }
 
 func TestManagerThatDoesNotStopFailsItsCheckAtTheStopTimeout(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		lock := newLockOf(t, resourcelock.Config{Manager: s.manager(t), Namespace: "ns", Name: "name", StopTimeout: 10 * time.Second})
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		lock := newLockOf(t, resourcelock.Config{Manager: s.Manager(t), Namespace: "ns", Name: "name", StopTimeout: 10 * time.Second})
 		mgr := newCtrlManager(t, lock, func(o *ctrl.Options) { o.BaseContext = lock.BaseContext })
 		slow := manager.RunnableFunc(func(ctx context.Context) error { return drainingServer{}.Start(ctx) })
 		if err := errors.Join(mgr.Add(lock), mgr.Add(slow)); err != nil {

@@ -11,6 +11,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
@@ -32,18 +33,18 @@ func TestBlockedLogDoesNotDelayTheEndOfTheWork(t *testing.T) {
 		message string
 		end     func(t *testing.T, s servers)
 	}{
-		{"Lost the lease", func(t *testing.T, s servers) { s.deleteLease() }},
+		{"Lost the lease", func(t *testing.T, s servers) { s.DeleteLease() }},
 		{"Asked to step down", func(t *testing.T, s servers) {
-			if err := election.RequestStepDown(t.Context(), s.manager(t), "ns", "name"); err != nil {
+			if err := election.RequestStepDown(t.Context(), s.Manager(t), "ns", "name"); err != nil {
 				t.Fatal(err)
 			}
 		}},
 	} {
 		t.Run(c.message, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := newServers(t, 1)
+				s := redisnodes.Start(t, 1)
 				ended := make(chan time.Time, 2)
-				a := newCandidate(t, s.manager(t), "a", blockedAt(c.message),
+				a := newCandidate(t, s.Manager(t), "a", blockedAt(c.message),
 					func(_ *resourcelock.Config, lec *leaderelection.LeaderElectionConfig) {
 						lec.Callbacks.OnStartedLeading = func(ctx context.Context) { <-ctx.Done(); ended <- time.Now() }
 					})
@@ -72,8 +73,8 @@ func TestBlockedLogDoesNotDelayTheEndOfTheWork(t *testing.T) {
 
 func TestBlockedLogDoesNotCostTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newServers(t, 1)
-		a := newCandidate(t, s.manager(t), "a", blockedAt("Acquired the lease"))
+		s := redisnodes.Start(t, 1)
+		a := newCandidate(t, s.Manager(t), "a", blockedAt("Acquired the lease"))
 		ctx, cancel := a.lock.Context(t.Context())
 		defer cancel()
 		a.runIn(t, ctx)

@@ -10,6 +10,7 @@ import (
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
@@ -23,23 +24,23 @@ type mendsAtRelease struct {
 
 func (m mendsAtRelease) Get(ctx context.Context) (*rl.LeaderElectionRecord, []byte, error) {
 	if ctx.Err() == nil && !time.Now().Before(m.givesUpAt) {
-		m.network.mend()
+		m.network.Mend()
 	}
 	return m.Interface.Get(ctx)
 }
 
 // client-go releases the lease before it cancels the work, also when it has failed to renew it.
 func TestElectorThatGivesUpLeavesTheLeaseToExpire(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		m, network := s.remote(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		m, network := s.Remote(t)
 		forwarder := new(opsLock)
 		a := newCandidate(t, m, "a", func(_ *resourcelock.Config, lec *leaderelection.LeaderElectionConfig) { lec.Lock = forwarder })
 		forwarder.Interface = mendsAtRelease{a.lock, network, time.Now().Add(4*retryPeriod + renewDeadline)}
 		a.run(t)
 		time.Sleep(time.Second)
-		b := newCandidate(t, s.manager(t), "b", fast).run(t)
+		b := newCandidate(t, s.Manager(t), "b", fast).run(t)
 		time.Sleep(3*retryPeriod - time.Second + time.Millisecond) // a has just renewed
-		network.each((*bubble.Link).Cut)
+		network.Each((*bubble.Link).Cut)
 		time.Sleep(retryPeriod + renewDeadline + 2*time.Second)
 		if !a.ended() || b.elector.IsLeader() {
 			t.Errorf("before the TTL has ended, a has stopped: %v, and b leads: %v", a.ended(), b.elector.IsLeader())
@@ -65,34 +66,34 @@ func (r readsSlowly) Get(ctx context.Context) (*rl.LeaderElectionRecord, []byte,
 }
 
 func TestElectorThatIsCancelledInARenewalReleasesAfterItsDeadline(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		m, network := s.remote(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		m, network := s.Remote(t)
 		forwarder, delay := new(opsLock), new(time.Duration)
 		a := newCandidate(t, m, "a", func(_ *resourcelock.Config, lec *leaderelection.LeaderElectionConfig) { lec.Lock = forwarder })
 		forwarder.Interface = readsSlowly{a.lock, delay}
 		a.run(t)
 		time.Sleep(retryPeriod - time.Millisecond)
-		network.each(func(l *bubble.Link) { l.Hold(bubble.ToClient) })
+		network.Each(func(l *bubble.Link) { l.Hold(bubble.ToClient) })
 		time.Sleep(200 * time.Millisecond) // The renewal waits for its answer.
 		*delay = renewDeadline - 100*time.Millisecond
 		a.stop()
 		synctest.Wait()
-		network.mend()
+		network.Mend()
 		<-a.done
-		if s.hasLease() {
+		if s.HasLease() {
 			t.Error("the lease is not released")
 		}
 	})
 }
 
 func TestCancelFuncReleasesALeaseThatIsGone(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		a := newCandidate(t, s.manager(t), "a")
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		a := newCandidate(t, s.Manager(t), "a")
 		ctx, cancel := a.lock.Context(t.Context())
 		a.runIn(t, ctx)
 		time.Sleep(time.Second)
-		b := newCandidate(t, s.manager(t), "b", fast).run(t)
-		s.deleteLease()
+		b := newCandidate(t, s.Manager(t), "b", fast).run(t)
+		s.DeleteLease()
 		time.Sleep(3 * retryPeriod)
 		if !a.ended() || b.elector.IsLeader() {
 			t.Errorf("while its work may run, a has stopped: %v, and b leads: %v", a.ended(), b.elector.IsLeader())

@@ -26,6 +26,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -384,10 +385,10 @@ func TestDeletedLeaseStopsAManagerWithoutTheRunnable(t *testing.T) {
 
 // The managers are unmodified, with client-go's durations.
 func TestHandoverBetweenManagersTakesMilliseconds(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
 		d := new(diary)
 		run := func(id string) (stop func(), result <-chan error) {
-			lock := newLock(t, s.manager(t), "name", id)
+			lock := newLock(t, s.Manager(t), "name", id)
 			m := newCtrlManager(t, lock)
 			must.Succeed(t, errors.Join(m.Add(lock), m.Add(&work{id, d, lock})))
 			return start(t, m)

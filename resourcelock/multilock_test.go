@@ -12,6 +12,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
@@ -19,11 +20,11 @@ import (
 // move is a migration of an election from a single Redis server to three.
 type move struct{ old, new servers }
 
-func newMove(t *testing.T) move { return move{newServers(t, 1), newServers(t, 3)} }
+func newMove(t *testing.T) move { return move{redisnodes.Start(t, 1), redisnodes.Start(t, 3)} }
 
 func lockAt(t *testing.T, s servers, identity string) *resourcelock.Lock {
 	t.Helper()
-	l, err := resourcelock.New(resourcelock.Config{Manager: s.manager(t), Namespace: "ns", Name: "name", Identity: identity, QuorumFencing: true})
+	l, err := resourcelock.New(resourcelock.Config{Manager: s.Manager(t), Namespace: "ns", Name: "name", Identity: identity, QuorumFencing: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +41,7 @@ func over(lock rl.Interface) option {
 }
 
 func (m move) candidate(t *testing.T, name string, o option) *candidate {
-	return newCandidate(t, m.old.manager(t), name, o) // its own lock is not used
+	return newCandidate(t, m.old.Manager(t), name, o) // its own lock is not used
 }
 
 func TestMultiLockHoldsBothLeases(t *testing.T) {
@@ -50,8 +51,8 @@ func TestMultiLockHoldsBothLeases(t *testing.T) {
 		time.Sleep(time.Second)
 		b := m.candidate(t, "b", m.both(t, "b")).run(t)
 		time.Sleep(leaseDuration)
-		if theLeader(t, a, b) != a || b.elector.GetLeader() != "a" || !m.old.hasLease() || !m.new.hasLease() {
-			t.Fatalf("b sees %q; leases: %v and %v", b.elector.GetLeader(), m.old.hasLease(), m.new.hasLease())
+		if theLeader(t, a, b) != a || b.elector.GetLeader() != "a" || !m.old.HasLease() || !m.new.HasLease() {
+			t.Fatalf("b sees %q; leases: %v and %v", b.elector.GetLeader(), m.old.HasLease(), m.new.HasLease())
 		}
 		a.stop()
 		<-a.done
@@ -87,9 +88,9 @@ func TestMultiLockStopsWhenItLosesOneLease(t *testing.T) {
 			a := m.candidate(t, "a", m.both(t, "a")).run(t)
 			time.Sleep(time.Second)
 			if primary {
-				m.old.deleteLease()
+				m.old.DeleteLease()
 			} else {
-				m.new.deleteLease()
+				m.new.DeleteLease()
 			}
 			start := time.Now()
 			<-a.done
@@ -112,7 +113,7 @@ func TestMultiLockStopsWhenItLosesOneLease(t *testing.T) {
 func TestMultiLockWithOneLeaseDoesNotLead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMove(t)
-		other := m.new.manager(t).NewLock("{ns/name}:lease", redlock.WithExpiry(time.Hour))
+		other := m.new.Manager(t).NewLock("{ns/name}:lease", redlock.WithExpiry(time.Hour))
 		if err := other.TryLock(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -141,7 +142,7 @@ func TestMultiLockWithOneLeaseDoesNotLead(t *testing.T) {
 func TestMultiLockStopsOnlyALeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMove(t)
-		other := m.new.manager(t).NewLock("{ns/name}:lease", redlock.WithExpiry(time.Hour))
+		other := m.new.Manager(t).NewLock("{ns/name}:lease", redlock.WithExpiry(time.Hour))
 		if err := other.TryLock(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -171,7 +172,7 @@ func TestMultiLockStopsOnlyALeader(t *testing.T) {
 		if !a.elector.IsLeader() {
 			t.Fatal("a does not lead")
 		}
-		m.old.deleteLease()
+		m.old.DeleteLease()
 		<-a.done
 		if err := context.Cause(ctx); !errors.Is(err, redlock.ErrLockLost) {
 			t.Errorf("the cause is %v", err)

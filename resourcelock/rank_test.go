@@ -9,6 +9,7 @@ import (
 
 	"k8s.io/client-go/tools/leaderelection"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
@@ -37,7 +38,7 @@ func (c *candidate) reportStop(ctx context.Context, cancel context.CancelFunc) {
 func TestElectorThatCannotWorkIsReplacedByOneThatCan(t *testing.T) {
 	for name, handover := range map[string][]option{"polling": nil, "FastHandover": {fast}} {
 		t.Run(name, func(t *testing.T) {
-			inBoth(t, func(t *testing.T, s servers) {
+			redisnodes.InBoth(t, func(t *testing.T, s servers) {
 				var broken atomic.Bool
 				canWork := func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) {
 					cfg.CanWork = func(context.Context) error {
@@ -47,9 +48,9 @@ func TestElectorThatCannotWorkIsReplacedByOneThatCan(t *testing.T) {
 						return nil
 					}
 				}
-				a := newCandidate(t, s.manager(t), "a", canWork, withPriority(1)).runWithContext(t)
+				a := newCandidate(t, s.Manager(t), "a", canWork, withPriority(1)).runWithContext(t)
 				time.Sleep(time.Second)
-				b := newCandidate(t, s.manager(t), "b", handover...).runWithContext(t)
+				b := newCandidate(t, s.Manager(t), "b", handover...).runWithContext(t)
 				time.Sleep(2 * leaseDuration)
 				broken.Store(true)
 				within := 18 * time.Second

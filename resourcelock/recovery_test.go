@@ -7,16 +7,18 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 )
 
 // With Recovery, which client-go has from v0.38 on, an elector that has recorded "stopped leading" calls Update with the record of
 // its term, then Get, and Update again if that names it. If an Update succeeds, its work goes on without any callback.
 func TestRecoveryNeverResumesUnderAnotherEpoch(t *testing.T) {
 	for name, end := range map[string]func(servers){
-		"held": func(servers) {}, "deleted": servers.deleteLease, "expired": func(servers) { time.Sleep(2 * leaseDuration) },
+		"held": func(servers) {}, "deleted": servers.DeleteLease, "expired": func(servers) { time.Sleep(2 * leaseDuration) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBoth(t, func(t *testing.T, s servers) {
+			redisnodes.InBoth(t, func(t *testing.T, s servers) {
 				lock := lockAt(t, s, "a")
 				record := elect(t, lock)
 				end(s)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
@@ -22,15 +23,15 @@ import (
 
 // The leader runs its elector again at once, and must leave the lease to the other candidate.
 func TestElectorHandsOverOnRequest(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		a := newCandidate(t, s.manager(t), "a")
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		a := newCandidate(t, s.Manager(t), "a")
 		ctx, cancel := a.lock.Context(t.Context())
 		defer cancel()
 		a.runIn(t, ctx)
 		time.Sleep(time.Second)
-		b := newCandidate(t, s.manager(t), "b").run(t)
+		b := newCandidate(t, s.Manager(t), "b").run(t)
 		time.Sleep(3 * retryPeriod)
-		if err := election.RequestStepDown(t.Context(), s.manager(t), "ns", "name"); err != nil {
+		if err := election.RequestStepDown(t.Context(), s.Manager(t), "ns", "name"); err != nil {
 			t.Fatal(err)
 		}
 		begin := time.Now()
@@ -57,18 +58,18 @@ func TestElectorHandsOverOnRequest(t *testing.T) {
 func TestStepDownLeavesTheWorkTheMarginOfClientGo(t *testing.T) {
 	const margin = leaseDuration - renewDeadline
 	for _, exits := range []bool{false, true} {
-		inBoth(t, func(t *testing.T, s servers) {
-			m, toRedis := s.remote(t)
+		redisnodes.InBoth(t, func(t *testing.T, s servers) {
+			m, toRedis := s.Remote(t)
 			a := newCandidate(t, m, "a")
 			ctx, cancel := a.lock.Context(t.Context())
 			defer cancel()
 			a.runIn(t, ctx)
 			time.Sleep(time.Second)
-			b := newCandidate(t, s.manager(t), "b", fast).run(t)
+			b := newCandidate(t, s.Manager(t), "b", fast).run(t)
 			time.Sleep(3 * retryPeriod)
-			must.Succeed(t, election.RequestStepDown(t.Context(), s.manager(t), "ns", "name"))
+			must.Succeed(t, election.RequestStepDown(t.Context(), s.Manager(t), "ns", "name"))
 			if <-a.done; exits {
-				toRedis.silence()
+				toRedis.Silence()
 			}
 			if time.Sleep(margin - time.Second/10); len(b.epochs()) > 0 {
 				t.Fatal("the next leader has begun under running work")
@@ -76,12 +77,12 @@ func TestStepDownLeavesTheWorkTheMarginOfClientGo(t *testing.T) {
 			if time.Sleep(time.Second); len(b.epochs()) != 1 {
 				t.Fatalf("the next leader has not begun after the margin; the last one has exited: %t", exits)
 			}
-			terms, err := election.History(t.Context(), s.manager(t), "ns", "name")
+			terms, err := election.History(t.Context(), s.Manager(t), "ns", "name")
 			isSteppedDown := func(term redlock.Term) bool { return term.Reason == redlock.EndSteppedDown }
 			if err != nil || !exits && !slices.ContainsFunc(terms, isSteppedDown) {
 				t.Errorf("the history is %+v, %v", terms, err)
 			}
-			toRedis.mend()
+			toRedis.Mend()
 		})
 	}
 }
@@ -116,16 +117,16 @@ func TestManagerHandsOverOnRequest(t *testing.T) {
 }
 
 func TestElectorIgnoresAdvertisedValues(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
 		advertises := func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) { cfg.Advertise = "first" }
-		a := newCandidate(t, s.manager(t), "a", advertises)
+		a := newCandidate(t, s.Manager(t), "a", advertises)
 		if err := a.lock.Proclaim(t.Context(), "x"); !errors.Is(err, redlock.ErrNotHeld) {
 			t.Errorf("without a term the error is %v", err)
 		}
 		a.run(t)
 		time.Sleep(time.Second)
-		b := newCandidate(t, s.manager(t), "b").run(t)
-		seen := election.Watch(t.Context(), s.manager(t), "ns", "name")
+		b := newCandidate(t, s.Manager(t), "b").run(t)
+		seen := election.Watch(t.Context(), s.Manager(t), "ns", "name")
 		if l := <-seen; l.Identity != "a" || l.Advertised != "first" {
 			t.Errorf("Watch tells %+v", l)
 		}

@@ -11,6 +11,7 @@ import (
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/redlock"
 	"github.com/ndyakov/go-redlock/resourcelock"
 
@@ -19,14 +20,14 @@ import (
 
 // The elector ends at its next renewal after the loss, and not at its RenewDeadline.
 func TestContextEndsTheElectorAtALoss(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		a := newCandidate(t, s.manager(t), "a")
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		a := newCandidate(t, s.Manager(t), "a")
 		ctx, cancel := a.lock.Context(t.Context())
 		defer cancel()
 		a.runIn(t, ctx)
 		time.Sleep(time.Second)
 		lost := a.lock.Lost()
-		s.deleteLease()
+		s.DeleteLease()
 		start := time.Now()
 		<-a.done
 		if d := time.Since(start); d > retryPeriod {
@@ -45,7 +46,7 @@ func TestContextEndsTheElectorAtALoss(t *testing.T) {
 
 // The process was paused before the elector could report that it leads.
 func TestContextEndsTheElectorAfterALossDuringTheAcquisition(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
 		var reported time.Time
 		ops := &opsLock{after: func(op string, err error) {
 			if op == "create" && err == nil {
@@ -53,7 +54,7 @@ func TestContextEndsTheElectorAfterALossDuringTheAcquisition(t *testing.T) {
 				reported = time.Now()
 			}
 		}}
-		a := newCandidate(t, s.manager(t), "a", ops.record)
+		a := newCandidate(t, s.Manager(t), "a", ops.record)
 		started := make(chan error, 1)
 		go func() { started <- a.lock.Start(t.Context()) }()
 		ctx, cancel := a.lock.Context(t.Context())
@@ -74,8 +75,8 @@ func TestContextEndsTheElectorAfterALossDuringTheAcquisition(t *testing.T) {
 
 // Redis does not answer, and with these durations client-go alone would lead after the TTL is over.
 func TestContextEndsTheWorkBeforeTheTTL(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		m, network := s.remote(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		m, network := s.Remote(t)
 		worked := time.Duration(-1)
 		var start time.Time
 		a := newCandidate(t, m, "a", func(_ *resourcelock.Config, lec *leaderelection.LeaderElectionConfig) {
@@ -90,28 +91,28 @@ func TestContextEndsTheWorkBeforeTheTTL(t *testing.T) {
 		a.runIn(t, ctx)
 		time.Sleep(time.Second)
 		start = time.Now()
-		network.silence()
+		network.Silence()
 		<-a.done
 		synctest.Wait()
 		if worked < 0 || worked >= leaseDuration-time.Second {
 			t.Errorf("the work went on for %v, with a TTL of %v that had begun a second before", worked, leaseDuration)
 		}
-		network.mend()
+		network.Mend()
 	})
 }
 
 // When client-go could not renew in time it releases the lease first, and stops the work afterwards. Context reverses that.
 func TestContextIsCancelledBeforeTheRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newServers(t, 1)
-		a := newCandidate(t, s.manager(t), "a").lock
+		s := redisnodes.Start(t, 1)
+		a := newCandidate(t, s.Manager(t), "a").lock
 		if err := a.Create(t.Context(), recordOf(a, leaseDuration)); err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := a.Context(t.Context())
 		defer cancel()
 		heldWhenCancelled := make(chan bool, 1)
-		defer context.AfterFunc(ctx, func() { heldWhenCancelled <- s.hasLease() })()
+		defer context.AfterFunc(ctx, func() { heldWhenCancelled <- s.HasLease() })()
 		s[0].SetError("LOADING") // the release comes after the end of the work's context
 		if err := a.Update(t.Context(), rl.LeaderElectionRecord{}); err == nil {
 			t.Fatal("a release without Redis")
@@ -125,13 +126,13 @@ func TestContextIsCancelledBeforeTheRelease(t *testing.T) {
 
 // It continues after a few calls, and at the end of the validity at the latest.
 func TestReleaseDoesNotWaitForAServerThatHangs(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		m, network := s.remote(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		m, network := s.Remote(t)
 		ops := new(opsLock)
 		a := newCandidate(t, m, "a", ops.record)
 		a.run(t)
 		time.Sleep(leaseDuration) // renewed every 2s, last at 14s
-		network.silence()
+		network.Silence()
 		start := time.Now()
 		a.stop()
 		<-a.done
@@ -141,33 +142,33 @@ func TestReleaseDoesNotWaitForAServerThatHangs(t *testing.T) {
 		if n := len(ops.since(start)); n > 3 {
 			t.Errorf("%d calls to release: %q", n, ops.since(start))
 		}
-		network.mend()
+		network.Mend()
 	})
 }
 
 func TestReleaseReportsAClosedManager(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		m := s.manager(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		m := s.Manager(t)
 		a := newCandidate(t, m, "a").lock
 		if err := a.Create(t.Context(), recordOf(a, leaseDuration)); err != nil {
 			t.Fatal(err)
 		}
 		_ = m.Close()
-		if err := a.Update(t.Context(), rl.LeaderElectionRecord{}); !errors.Is(err, redlock.ErrClosed) || !s.hasLease() {
-			t.Errorf("Update returned %v; the lease is there: %v", err, s.hasLease())
+		if err := a.Update(t.Context(), rl.LeaderElectionRecord{}); !errors.Is(err, redlock.ErrClosed) || !s.HasLease() {
+			t.Errorf("Update returned %v; the lease is there: %v", err, s.HasLease())
 		}
 	})
 }
 
 // Shortly before the end of the validity client-go reads the lease and releases it: neither call waits longer.
 func TestReleaseEndsWithTheValidity(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		m, network := s.remote(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		m, network := s.Remote(t)
 		a := newCandidate(t, m, "a").lock
 		if err := a.Create(t.Context(), recordOf(a, leaseDuration)); err != nil {
 			t.Fatal(err)
 		}
-		network.silence()
+		network.Silence()
 		time.Sleep(m.Validity(leaseDuration) - 100*time.Millisecond)
 		start := time.Now()
 		_, _, _ = a.Get(t.Context())
@@ -175,17 +176,17 @@ func TestReleaseEndsWithTheValidity(t *testing.T) {
 		if d := time.Since(start); d > 100*time.Millisecond {
 			t.Errorf("it took %v, 100ms before the end of the validity", d)
 		}
-		network.mend()
+		network.Mend()
 	})
 }
 
 // Somebody else leads while client-go still retries, with FastHandover.
 func TestGetDoesNotWaitAfterALoss(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		a := newCandidate(t, s.manager(t), "a", fast).run(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		a := newCandidate(t, s.Manager(t), "a", fast).run(t)
 		time.Sleep(time.Second)
-		s.expireLease()
-		b := newCandidate(t, s.manager(t), "b").lock
+		expireLease(s)
+		b := newCandidate(t, s.Manager(t), "b").lock
 		if err := b.Create(t.Context(), recordOf(b, time.Hour)); err != nil {
 			t.Fatal(err)
 		}
@@ -200,13 +201,13 @@ func TestGetDoesNotWaitAfterALoss(t *testing.T) {
 // The elector is cancelled during the acquisition, and will not release the lease.
 func TestCancelledAcquisitionLeavesNoKey(t *testing.T) {
 	for _, d := range []bubble.Direction{bubble.ToServer, bubble.ToClient} {
-		inBoth(t, func(t *testing.T, s servers) {
-			m, network := s.remote(t)
+		redisnodes.InBoth(t, func(t *testing.T, s servers) {
+			m, network := s.Remote(t)
 			a := newCandidate(t, m, "a")
 			// Only the acquisition hangs.
 			lec := newOpsElector(t, a, func(op string) {
 				if op == "create" {
-					network.each(func(l *bubble.Link) { l.Hold(d) })
+					network.Each(func(l *bubble.Link) { l.Hold(d) })
 				}
 			})
 			ctx, cancel := context.WithCancel(t.Context())
@@ -219,10 +220,10 @@ func TestCancelledAcquisitionLeavesNoKey(t *testing.T) {
 			if d := time.Since(start); d > 0 {
 				t.Errorf("Run returned after %v", d)
 			}
-			network.each(func(l *bubble.Link) { l.Release(d) })
+			network.Each(func(l *bubble.Link) { l.Release(d) })
 			time.Sleep(3 * time.Second)
-			if s.hasLease() || len(a.epochs()) > 0 {
-				t.Errorf("the key is there: %v; started %d times", s.hasLease(), len(a.epochs()))
+			if s.HasLease() || len(a.epochs()) > 0 {
+				t.Errorf("the key is there: %v; started %d times", s.HasLease(), len(a.epochs()))
 			}
 		})
 	}
@@ -231,9 +232,9 @@ func TestCancelledAcquisitionLeavesNoKey(t *testing.T) {
 // An error of FenceFloor fails the attempt, and a call that hangs is ended.
 func TestEpochExceedsTheFenceFloor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newServers(t, 1)
+		s := redisnodes.Start(t, 1)
 		answer := func(context.Context) (uint64, error) { return 41, nil }
-		a := newCandidate(t, s.manager(t), "a", func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) {
+		a := newCandidate(t, s.Manager(t), "a", func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) {
 			cfg.FenceFloor = func(ctx context.Context) (uint64, error) { return answer(ctx) }
 		}).lock
 		if err := a.Create(t.Context(), recordOf(a, leaseDuration)); err != nil || a.Epoch() != 42 {
@@ -247,7 +248,7 @@ func TestEpochExceedsTheFenceFloor(t *testing.T) {
 		}
 		broken := errors.New("no database")
 		answer = func(context.Context) (uint64, error) { return 0, broken }
-		if err := a.Create(t.Context(), recordOf(a, leaseDuration)); !errors.Is(err, broken) || s.hasLease() {
+		if err := a.Create(t.Context(), recordOf(a, leaseDuration)); !errors.Is(err, broken) || s.HasLease() {
 			t.Errorf("acquired without a floor: %v", err)
 		}
 		answer = func(ctx context.Context) (uint64, error) { <-ctx.Done(); return 0, ctx.Err() }
@@ -264,20 +265,20 @@ func TestEpochExceedsTheFenceFloor(t *testing.T) {
 
 // A renewal without an answer is an error but not a loss.
 func TestInconclusiveRenewalCanBeRepeated(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		m, network := s.remote(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		m, network := s.Remote(t)
 		a := newCandidate(t, m, "a").lock
 		if err := a.Create(t.Context(), recordOf(a, leaseDuration)); err != nil {
 			t.Fatal(err)
 		}
 		epoch := a.Epoch()
-		network.silence()
+		network.Silence()
 		start := time.Now()
 		err := a.Update(context.Background(), recordOf(a, leaseDuration))
 		if !errors.Is(err, redlock.ErrInconclusive) || time.Since(start) > leaseDuration/3+time.Second {
 			t.Fatalf("after %v: %v", time.Since(start), err)
 		}
-		network.mend()
+		network.Mend()
 		if err := a.Update(t.Context(), recordOf(a, leaseDuration)); err != nil {
 			t.Fatal(err)
 		}
@@ -291,8 +292,8 @@ func TestInconclusiveRenewalCanBeRepeated(t *testing.T) {
 // After a release it leads again at once.
 func TestSecondRunWaitsForALeaseThatWasNotReleased(t *testing.T) {
 	for _, release := range []bool{true, false} {
-		inBoth(t, func(t *testing.T, s servers) {
-			a := newCandidate(t, s.manager(t), "a", func(_ *resourcelock.Config, lec *leaderelection.LeaderElectionConfig) {
+		redisnodes.InBoth(t, func(t *testing.T, s servers) {
+			a := newCandidate(t, s.Manager(t), "a", func(_ *resourcelock.Config, lec *leaderelection.LeaderElectionConfig) {
 				lec.ReleaseOnCancel = release
 			}).run(t)
 			time.Sleep(time.Second)
@@ -314,11 +315,11 @@ func TestSecondRunWaitsForALeaseThatWasNotReleased(t *testing.T) {
 // Without epochs the number of terms is known only from the records.
 func TestEndOfATermWithoutEpochsChangesTheRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newServers(t, 3)
+		s := redisnodes.Start(t, 3)
 		plain := func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) { cfg.QuorumFencing = false }
-		b := newCandidate(t, s.manager(t), "b", plain).run(t)
+		b := newCandidate(t, s.Manager(t), "b", plain).run(t)
 		time.Sleep(time.Second)
-		a := newCandidate(t, s.manager(t), "a", plain).run(t)
+		a := newCandidate(t, s.Manager(t), "a", plain).run(t)
 		time.Sleep(time.Second)
 		b.stop()
 		<-b.done
@@ -326,13 +327,13 @@ func TestEndOfATermWithoutEpochsChangesTheRecord(t *testing.T) {
 		if !a.elector.IsLeader() {
 			t.Fatal("a does not lead")
 		}
-		s.expireLease()
+		expireLease(s)
 		time.Sleep(retryPeriod + time.Second)
 		if a.elector.IsLeader() {
 			t.Error("the lease is gone, and the elector still believes that it leads")
 		}
 
-		c := newCandidate(t, s.manager(t), "c", plain).lock
+		c := newCandidate(t, s.Manager(t), "c", plain).lock
 		a.stop()
 		<-a.done
 		if err := c.Create(t.Context(), recordOf(c, leaseDuration)); err != nil {

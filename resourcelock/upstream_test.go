@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
@@ -30,11 +31,11 @@ type acquisition struct {
 }
 
 func (a acquisition) test(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
 		if a.found != nil {
 			a.found(t, s)
 		}
-		baz := newCandidate(t, s.manager(t), "baz").run(t)
+		baz := newCandidate(t, s.Manager(t), "baz").run(t)
 		time.Sleep(time.Second)
 		if got := baz.elector.IsLeader(); got != a.leads {
 			t.Errorf("leads: %v", got)
@@ -59,7 +60,7 @@ func bing(t *testing.T, s servers) { crashed(t, s, "bing") }
 // released leaves Redis as it is after bing's release.
 func released(t *testing.T, s servers) {
 	t.Helper()
-	lock := newCandidate(t, s.manager(t), "bing").lock
+	lock := newCandidate(t, s.Manager(t), "bing").lock
 	if err := lock.Create(t.Context(), recordOf(lock, leaseDuration)); err != nil {
 		t.Fatal(err)
 	}
@@ -92,9 +93,9 @@ func TestAcquireFromObjectWithAnExpiredLease(t *testing.T) {
 
 // The TTL ends while a candidate follows.
 func TestAcquireFromLedObjectWhenTheTTLEnds(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
 		bing(t, s)
-		baz := newCandidate(t, s.manager(t), "baz").run(t)
+		baz := newCandidate(t, s.Manager(t), "baz").run(t)
 		time.Sleep(leaseDuration - time.Second)
 		if baz.elector.GetLeader() != "bing" || len(baz.epochs()) > 0 {
 			t.Fatalf("it sees %q before the TTL is over", baz.elector.GetLeader())
@@ -108,10 +109,10 @@ func TestAcquireFromLedObjectWhenTheTTLEnds(t *testing.T) {
 
 // The lease is released just after the candidate has observed it: client-go need not wait until its own idea of the term's end.
 func TestAcquireFromObjectThatWasJustLed(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		bing := newCandidate(t, s.manager(t), "bing").run(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		bing := newCandidate(t, s.Manager(t), "bing").run(t)
 		time.Sleep(time.Second)
-		baz := newCandidate(t, s.manager(t), "baz").run(t)
+		baz := newCandidate(t, s.Manager(t), "baz").run(t)
 		time.Sleep(time.Second)
 		bing.stop()
 		time.Sleep(3 * retryPeriod)
@@ -122,8 +123,8 @@ func TestAcquireFromObjectThatWasJustLed(t *testing.T) {
 }
 
 func TestRenewAnObject(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		baz := newCandidate(t, s.manager(t), "baz").run(t)
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		baz := newCandidate(t, s.Manager(t), "baz").run(t)
 		time.Sleep(10 * leaseDuration)
 		r := get(t, baz.lock)
 		if !baz.elector.IsLeader() || r.HolderIdentity != "baz" || r.LeaderTransitions != 0 || time.Since(r.RenewTime.Time) > 2*retryPeriod {
@@ -134,9 +135,9 @@ func TestRenewAnObject(t *testing.T) {
 
 // A release is a Get and an Update. Afterwards the record has no holder.
 func TestReleaseALease(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
 		ops := new(opsLock)
-		baz := newCandidate(t, s.manager(t), "baz", ops.record).run(t)
+		baz := newCandidate(t, s.Manager(t), "baz", ops.record).run(t)
 		time.Sleep(time.Second)
 		start := time.Now()
 		baz.stop()
@@ -144,7 +145,7 @@ func TestReleaseALease(t *testing.T) {
 		if got := ops.since(start); !slices.Equal(got, []string{"get", "update"}) {
 			t.Errorf("calls %q", got)
 		}
-		if baz.elector.GetLeader() != "" || get(t, baz.lock).HolderIdentity != "" || s.hasLease() {
+		if baz.elector.GetLeader() != "" || get(t, baz.lock).HolderIdentity != "" || s.HasLease() {
 			t.Errorf("it sees %q, and the record says %q", baz.elector.GetLeader(), get(t, baz.lock).HolderIdentity)
 		}
 	})
@@ -152,11 +153,11 @@ func TestReleaseALease(t *testing.T) {
 
 // Another candidate took over before the release, and keeps its lease. client-go would repeat the release after a Conflict.
 func TestReleaseIsNotRepeated(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
 		ops := new(opsLock)
-		baz := newCandidate(t, s.manager(t), "baz", ops.record).run(t)
+		baz := newCandidate(t, s.Manager(t), "baz", ops.record).run(t)
 		time.Sleep(time.Second)
-		s.expireLease()
+		expireLease(s)
 		bing(t, s)
 		start := time.Now()
 		baz.stop()
@@ -175,7 +176,7 @@ func TestReleaseIsNotRepeated(t *testing.T) {
 func TestReleaseOnCancellation(t *testing.T) {
 	for _, during := range []string{"update", "get"} {
 		t.Run(during, func(t *testing.T) {
-			inBoth(t, func(t *testing.T, s servers) {
+			redisnodes.InBoth(t, func(t *testing.T, s servers) {
 				events, renewals := new(eventLog), new(renewalPlan)
 				if during == "get" {
 					renewals.failing.Store(2)
@@ -189,12 +190,12 @@ func TestReleaseOnCancellation(t *testing.T) {
 					},
 					after: renewals.end,
 				}
-				baz = newCandidate(t, s.manager(t), "baz", events.record, ops.record)
-				s.refuseRenewals(renewals)
+				baz = newCandidate(t, s.Manager(t), "baz", events.record, ops.record)
+				refuseRenewals(s, renewals)
 				baz.run(t)
 				<-baz.done
 				synctest.Wait()
-				if s.hasLease() {
+				if s.HasLease() {
 					t.Error("it was not released")
 				}
 				if got, want := events.read(), []string{"baz became leader", "baz stopped leading"}; !slices.Equal(got, want) {
@@ -216,12 +217,12 @@ func TestFastPath(t *testing.T) {
 		{"slow after a failure", 2, []string{"get", "create", "update", "update", "get", "update", "update"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inBoth(t, func(t *testing.T, s servers) {
+			redisnodes.InBoth(t, func(t *testing.T, s servers) {
 				renewals := new(renewalPlan)
 				renewals.failing.Store(c.fail)
 				ops := &opsLock{before: func(op string) { renewals.begin(op) }, after: renewals.end}
-				baz := newCandidate(t, s.manager(t), "baz", ops.record)
-				s.refuseRenewals(renewals)
+				baz := newCandidate(t, s.Manager(t), "baz", ops.record)
+				refuseRenewals(s, renewals)
 				start := time.Now()
 				baz.run(t)
 				for len(ops.since(start)) < len(c.want) {
@@ -237,9 +238,9 @@ func TestFastPath(t *testing.T) {
 
 // The health is checked while the elector leads, loses its lease, and leads again.
 func TestHealthzAdaptor(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
 		health := leaderelection.NewLeaderHealthzAdaptor(time.Second)
-		baz := newCandidate(t, s.manager(t), "baz", func(_ *resourcelock.Config, lec *leaderelection.LeaderElectionConfig) {
+		baz := newCandidate(t, s.Manager(t), "baz", func(_ *resourcelock.Config, lec *leaderelection.LeaderElectionConfig) {
 			lec.WatchDog = health
 		})
 		health.SetLeaderElection(baz.elector)
@@ -255,7 +256,7 @@ func TestHealthzAdaptor(t *testing.T) {
 			}
 		}
 		watch()
-		s.deleteLease()
+		s.DeleteLease()
 		watch()
 		<-baz.done
 		baz.run(t)
@@ -280,7 +281,7 @@ func (r *renewalPlan) end(op string, err error) {
 }
 
 // refuseRenewals makes the servers refuse the selected renewal, however often it is sent.
-func (s servers) refuseRenewals(r *renewalPlan) {
+func refuseRenewals(s servers, r *renewalPlan) {
 	for _, m := range s {
 		m.Server().SetPreHook(func(c *server.Peer, cmd string, args ...string) bool {
 			if f := r.failing.Load(); f == 0 || f != r.count.Load() || !isRenewal(cmd, args) {

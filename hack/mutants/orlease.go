@@ -1,7 +1,7 @@
 package main
 
 const randomFaults = "test/sim/orlease.TestRandomFaultsGiveOneLeaderAsSoonAsALeaseDoes"
-const majorityOfLeader = "resourcelock.TestOrLeaseNeedsItsProofOnAMajorityOfTheLeadersNodes"
+const majorityOfLeader = "internal/kube/kubelock.TestOrLeaseNeedsItsProofOnAMajorityOfTheLeadersNodes"
 
 // orLeaseMutants break the rules of docs/design/or-lease.md.
 var orLeaseMutants = []mutant{
@@ -12,7 +12,7 @@ var orLeaseMutants = []mutant{
 	{"a new term needs Redis", "test/sim/orlease.TestBadDaysCostWhatTheyCostALease", "internal/kube/orlease/follower.go", []string{
 		"case f.IsExpired() && !f.Lease.NeedsRedis:",
 		"case f.IsExpired() && !f.Lease.NeedsRedis && f.Redis != Unknown:"}},
-	{"the epoch on the Lease is no floor", "resourcelock.TestOrLeaseIsSupersededAlsoWithoutRedis", "internal/kube/kubelock/orlease.go", []string{
+	{"the epoch on the Lease is no floor", "internal/kube/kubelock.TestOrLeaseIsSupersededAlsoWithoutRedis", "internal/kube/kubelock/orlease.go", []string{
 		"	attempt.Floor = s.epoch\n",
 		""}},
 	{"a failed read begins the wait again", "test/sim/orlease.TestBadDaysCostWhatTheyCostALease", "internal/kube/orlease/follower.go", []string{
@@ -26,12 +26,12 @@ var orLeaseMutants = []mutant{
 	{"a leader lives on Redis for any time", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/kube/orlease/leader.go", []string{
 		"min(v.Mark, v.Copy)",
 		"v.Copy"}},
-	{"a copy is renewed on any server", "resourcelock.TestOrLeaseLivesOnNoOtherServerThanTheMarkedOne", "redlock/hook.go", []string{
+	{"a copy is renewed on any server", "internal/kube/kubelock.TestOrLeaseLivesOnNoOtherServerThanTheMarkedOne", "redlock/hook.go", []string{
 		"return len(x.reports) == 1 && ",
 		"return false && "}},
 
 	// 3. The mark is given up first, and only while the API server answers.
-	{"a leader counts on its mark until the removal is confirmed", "resourcelock.TestOrLeaseGivesUpItsMarkBeforeItRemovesIt", "internal/kube/kubelock/orlease_renew.go", []string{
+	{"a leader counts on its mark until the removal is confirmed", "internal/kube/kubelock.TestOrLeaseGivesUpItsMarkBeforeItRemovesIt", "internal/kube/kubelock/orlease_renew.go", []string{
 		"	t.setMark(t.nextMark(apiHasAnswered))\n	if t.lease.marked != orlease.NoCopy {",
 		"	next := t.nextMark(apiHasAnswered)\n	if next != orlease.NoCopy {\n		t.setMark(next)",
 		"	case kubelease.EndsTerm(err):",
@@ -50,7 +50,7 @@ var orLeaseMutants = []mutant{
 	{"any server gives a vacancy check", "test/sim/orlease.TestLeaderThatLivesOnRedisIsTheOnlyOne", "internal/wire/place.go", []string{
 		"case !p.hasServer(r):",
 		"case false:"}},
-	{"a replica gives a vacancy check", "resourcelock.TestOrLeaseTakesNoProofFromAServerWithTheSameHistory", "internal/wire/place.go", []string{
+	{"a replica gives a vacancy check", "internal/kube/kubelock.TestOrLeaseTakesNoProofFromAServerWithTheSameHistory", "internal/wire/place.go", []string{
 		"if len(p.Servers) == 0 {",
 		"if p.ReplID != \"\" {"}},
 	{"other nodes of Redlock give a vacancy check", majorityOfLeader, "internal/wire/place.go", []string{
@@ -59,13 +59,13 @@ var orLeaseMutants = []mutant{
 	{"one node of Redlock gives a vacancy check", majorityOfLeader, "internal/kube/kubelock/orlease.go", []string{
 		"case quorum < s.mark.Quorum:",
 		"case false:"}},
-	{"a copy is known by the name on the Lease", "resourcelock.TestOrLeaseKnowsTheCopyAfterTheHolderIsRenamed", "internal/kube/kubelock/orlease.go", []string{
+	{"a copy is known by the name on the Lease", "internal/kube/kubelock.TestOrLeaseKnowsTheCopyAfterTheHolderIsRenamed", "internal/kube/kubelock/orlease.go", []string{
 		"&& s.mark.Names(h)",
 		"&& false"}},
-	{"another database gives a vacancy check", "resourcelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "internal/wire/place.go", []string{
+	{"another database gives a vacancy check", "internal/kube/kubelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "internal/wire/place.go", []string{
 		"r.Counter < p.Epoch",
 		"false"}},
-	{"another name gives a vacancy check", "resourcelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "internal/kube/kubelock/orlease.go", []string{
+	{"another name gives a vacancy check", "internal/kube/kubelock.TestOrLeaseTakesNoProofFromAnotherNameOrDatabase", "internal/kube/kubelock/orlease.go", []string{
 		"s.mark.Election != s.candidate.Election",
 		"false"}},
 	{"a damaged counter spoils the epochs", "test/sim/orlease.TestHarmToRedisDelaysNoLeader", "redlock/hook.go", []string{
@@ -74,10 +74,10 @@ var orLeaseMutants = []mutant{
 	{"a vacancy check skips the lock delay", "internal/wire.TestCopiesOfTermsThatAnotherStoreHasDecided", scripts + "copy.lua", []string{
 		"if left > 0 and is_vacancy_check == '1' then return report(node, left, left, timer) end\n",
 		""}},
-	{"a copy ends the lock delay that it has skipped", "resourcelock.TestOrLeaseLeavesTheLockDelayThatItsCopyHasSkipped", "redlock/hook.go", []string{
+	{"a copy ends the lock delay that it has skipped", "internal/kube/kubelock.TestOrLeaseLeavesTheLockDelayThatItsCopyHasSkipped", "redlock/hook.go", []string{
 		"r.KeepsTimer = !r.Copy.IsVacancyCheck",
 		"r.KeepsTimer = false && !r.Copy.IsVacancyCheck"}},
-	{"a leader of an earlier release needs no vacancy check", "resourcelock.TestOrLeaseNeedsRedisAfterATermThatBeganWithBothStores", "internal/kube/kubelease/format.go", []string{
+	{"a leader of an earlier release needs no vacancy check", "internal/kube/kubelock.TestOrLeaseNeedsRedisAfterATermThatBeganWithBothStores", "internal/kube/kubelease/format.go", []string{
 		"l.NeedsRedis = note.Epoch != Epoch(object)",
 		"l.NeedsRedis = false"}},
 
@@ -85,7 +85,7 @@ var orLeaseMutants = []mutant{
 	{"a leader that has lost Redis stops", "test/sim/orlease.TestLeaderStays", "internal/kube/kubelock/orlease_term.go", []string{
 		"if v.Left() <= 0 {",
 		"if v.Left() <= 0 || t.redis.copy != nil && !t.redis.copy.Held() {"}},
-	{"a leader takes back a Lease that a later holder has released", "resourcelock.TestOrLeaseEndsAfterALaterHolderHasReleasedTheLease", "internal/kube/kubelease/holding.go", []string{
+	{"a leader takes back a Lease that a later holder has released", "internal/kube/kubelock.TestOrLeaseEndsAfterALaterHolderHasReleasedTheLease", "internal/kube/kubelease/holding.go", []string{
 		"return acquired != nil && ",
 		"return false && acquired != nil && "}},
 }

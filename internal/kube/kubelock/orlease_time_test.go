@@ -1,10 +1,14 @@
-package resourcelock_test
+package kubelock_test
 
 import (
 	"testing"
 	"time"
 
+	"k8s.io/client-go/tools/leaderelection"
+
+	"github.com/ndyakov/go-redlock/internal/kube/kubelock"
 	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
@@ -22,7 +26,7 @@ func (c cluster) startTwo() (leader, follower *pod) {
 
 func (p *pod) isolate() {
 	p.setFate(refuseAll)
-	p.toRedis.silence()
+	p.toRedis.Silence()
 }
 
 func TestOrLeaseReplacesAnIsolatedLeaderAsFastAsALease(t *testing.T) {
@@ -38,7 +42,7 @@ func TestOrLeaseReplacesAnIsolatedLeaderAsFastAsALease(t *testing.T) {
 
 func TestOrLeaseReplacesALeaderThatVanishedInAnOutageSoonAfterItsEnd(t *testing.T) {
 	for store, lose := range map[string]func(*pod){
-		"Redis":      func(p *pod) { p.toRedis.silence() },
+		"Redis":      func(p *pod) { p.toRedis.Silence() },
 		"API server": func(p *pod) { p.setFate(refuseAll) },
 	} {
 		t.Run(store, func(t *testing.T) {
@@ -48,7 +52,7 @@ func TestOrLeaseReplacesALeaderThatVanishedInAnOutageSoonAfterItsEnd(t *testing.
 				lose(follower)
 				time.Sleep(2 * leaseDuration)
 				follower.setFate(nil)
-				follower.toRedis.mend()
+				follower.toRedis.Mend()
 				wait.Within(t, asWithALease, "the follower leads", follower.leads)
 			})
 		})
@@ -58,7 +62,7 @@ func TestOrLeaseReplacesALeaderThatVanishedInAnOutageSoonAfterItsEnd(t *testing.
 func TestOrLeaseHandsOverAtOnceAfterRedisHasRestartedEmpty(t *testing.T) {
 	inCluster(t, func(t *testing.T, c cluster) {
 		leader, follower := c.startTwo()
-		for _, server := range c.redis.withID("e2") {
+		for _, server := range c.redis.WithID("e2") {
 			server.FlushAll()
 		}
 		time.Sleep(3 * retryPeriod)
@@ -70,7 +74,7 @@ func TestOrLeaseHandsOverAtOnceAfterRedisHasRestartedEmpty(t *testing.T) {
 func TestOrLeaseHandsOverToAFollowerOnAnotherRedisAtItsNextPoll(t *testing.T) {
 	inCluster(t, func(t *testing.T, c cluster) {
 		leader := c.start("leader")
-		c.redis = newServers(t, 1).withID("e2")
+		c.redis = redisnodes.Start(t, 1).WithID("e2")
 		follower := c.start("follower")
 		time.Sleep(leaseDuration)
 		leader.stop()
@@ -82,16 +86,16 @@ func TestOrLeaseRenewsOneStoreOnTimeWhileTheOtherHangs(t *testing.T) {
 	const limit = retryPeriod + time.Second/10
 	inCluster(t, func(t *testing.T, c cluster) {
 		leader := c.start("leader")
-		leader.toRedis.silence()
+		leader.toRedis.Silence()
 		for range 5 {
 			last := c.lease().ResourceVersion
 			wait.Within(t, limit, "the Lease is renewed", func() bool { return c.lease().ResourceVersion != last })
 		}
-		leader.toRedis.mend()
+		leader.toRedis.Mend()
 		time.Sleep(leaseDuration)
 
 		leader.setFate(func(leaseserver.Request) leaseserver.Fate { return leaseserver.Fate{AnswerDelay: leaseDuration} })
-		reader := c.redis.manager(t)
+		reader := c.redis.Manager(t)
 		for range 20 {
 			time.Sleep(time.Second)
 			if ttl, err := reader.TTL(t.Context(), "{ns/name}:lease"); err != nil || ttl < leaseDuration-limit {
@@ -106,7 +110,7 @@ func TestOrLeaseRenewsOneStoreOnTimeWhileTheOtherHangs(t *testing.T) {
 func TestOrLeaseHandsOverToAHigherPriorityAfterOneLease(t *testing.T) {
 	inCluster(t, func(t *testing.T, c cluster) {
 		c.startTwo()
-		preferred := c.start("preferred", withPriority(1))
+		preferred := c.start("preferred", func(cfg *kubelock.Config, _ *leaderelection.LeaderElectionConfig) { cfg.Priority = 1 })
 		wait.Within(t, leaseDuration+2*retryPeriod, "the preferred replica leads", preferred.leads)
 	})
 }

@@ -1,4 +1,4 @@
-package resourcelock_test
+package kubelock_test
 
 import (
 	"fmt"
@@ -12,8 +12,9 @@ import (
 	"k8s.io/client-go/tools/record"
 	"k8s.io/utils/ptr"
 
+	"github.com/ndyakov/go-redlock/internal/kube/kubelock"
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
-	"github.com/ndyakov/go-redlock/resourcelock"
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 )
 
 // A proof counts only where the copy really was, and only for that term. test/envtest has these cases on real servers.
@@ -33,8 +34,8 @@ func wantNoSecondLeader(t *testing.T, a, b *pod) {
 
 func TestOrLeaseTakesNoProofFromAServerWithTheSameHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, newServers(t, 1).withInfo("master_replid:e1", "run_id:f1"))
-		a, replica := c.start("a"), newServers(t, 1).withInfo("master_replid:e1", "run_id:f2")
+		c := newCluster(t, redisnodes.Start(t, 1).WithInfo("master_replid:e1", "run_id:f1"))
+		a, replica := c.start("a"), redisnodes.Start(t, 1).WithInfo("master_replid:e1", "run_id:f2")
 		for _, key := range []string{"{ns/name}:epoch", "{ns/name}:term"} {
 			value, _ := c.redis[0].Get(key)
 			_ = replica[0].Set(key, value)
@@ -62,7 +63,7 @@ func TestOrLeaseKnowsTheCopyAfterTheHolderIsRenamed(t *testing.T) {
 
 func TestOrLeaseTakesNoProofFromACopyWithDamagedMetadata(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, newServers(t, 1).withIDs())
+		c := newCluster(t, redisnodes.Start(t, 1).WithID("e1"))
 		a, b := c.start("a"), c.start("b")
 		a.setFate(refuseAll)
 		value, _ := c.redis[0].Get("{ns/name}:lease")
@@ -73,7 +74,7 @@ func TestOrLeaseTakesNoProofFromACopyWithDamagedMetadata(t *testing.T) {
 
 // Without epochs, only the IDs tell the nodes apart.
 func TestOrLeaseNeedsItsProofOnAMajorityOfTheLeadersNodes(t *testing.T) {
-	noEpochs := func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) { cfg.QuorumFencing = false }
+	noEpochs := func(cfg *kubelock.Config, _ *leaderelection.LeaderElectionConfig) { cfg.QuorumFencing = false }
 	for name, row := range map[string]struct {
 		from, to   int // The leader has the nodes 0, 1 and 2.
 		isReplaced bool
@@ -84,9 +85,9 @@ func TestOrLeaseNeedsItsProofOnAMajorityOfTheLeadersNodes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				all := newServers(t, 5)
+				all := redisnodes.Start(t, 5)
 				for i := range all {
-					all[i : i+1].withID(fmt.Sprint("e", i))
+					all[i : i+1].WithID(fmt.Sprint("e", i))
 				}
 				c := newCluster(t, all[:3])
 				a := c.start("a", noEpochs)
@@ -95,7 +96,7 @@ func TestOrLeaseNeedsItsProofOnAMajorityOfTheLeadersNodes(t *testing.T) {
 				time.Sleep(retryPeriod)
 				a.setFate(refuseAll)
 				if !row.isReplaced {
-					a.toRedis[2:].silence()
+					a.toRedis[2:].Silence()
 				}
 				if wantNoSecondLeader(t, a, b); b.leads() != row.isReplaced {
 					t.Errorf("the follower leads: %t", b.leads())
@@ -107,7 +108,7 @@ func TestOrLeaseNeedsItsProofOnAMajorityOfTheLeadersNodes(t *testing.T) {
 
 func TestOrLeaseMarksNoReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, newServers(t, 1).withInfo("role:slave", "run_id:f1"))
+		c := newCluster(t, redisnodes.Start(t, 1).WithInfo("role:slave", "run_id:f1"))
 		if a := c.start("a"); c.statedDuration() != leaseDuration || len(a.linesWith("is a replica")) != 1 {
 			t.Errorf("the Lease states %v, and the log has %q", c.statedDuration(), a.linesWith(""))
 		}
@@ -117,11 +118,11 @@ func TestOrLeaseMarksNoReplica(t *testing.T) {
 func TestFollowerThatPaysThePriceSaysWhyAndHowToEndIt(t *testing.T) {
 	inCluster(t, func(t *testing.T, c cluster) {
 		events := record.NewFakeRecorder(10)
-		a, b := c.start("a"), c.start("b", func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) { cfg.EventRecorder = events })
+		a, b := c.start("a"), c.start("b", func(cfg *kubelock.Config, _ *leaderelection.LeaderElectionConfig) { cfg.EventRecorder = events })
 		a.setFate(refuseAll)
-		a.toRedis.each((*bubble.Link).Cut)
+		a.toRedis.Each((*bubble.Link).Cut)
 		time.Sleep(10 * time.Second)
-		c.redis.withID("e2")
+		c.redis.WithID("e2")
 		time.Sleep(80 * time.Second)
 
 		lines := b.linesWith("Waiting for a leader")
@@ -146,11 +147,11 @@ func TestFollowerThatPaysThePriceSaysWhyAndHowToEndIt(t *testing.T) {
 func TestOutageOfRedisIsLoggedOnceAMinute(t *testing.T) {
 	inCluster(t, func(t *testing.T, c cluster) {
 		a, b := c.start("a"), c.start("b")
-		a.toRedis.each((*bubble.Link).Cut)
-		b.toRedis.each((*bubble.Link).Cut)
+		a.toRedis.Each((*bubble.Link).Cut)
+		b.toRedis.Each((*bubble.Link).Cut)
 		time.Sleep(150 * time.Second)
-		a.toRedis.mend()
-		b.toRedis.mend()
+		a.toRedis.Mend()
+		b.toRedis.Mend()
 		time.Sleep(leaseDuration)
 		for p, want := range map[*pod][]string{
 			a: {"Acquired", "Redis cannot be used; the leader stays", "still cannot", "still cannot", "can be used again"},

@@ -1,4 +1,4 @@
-package resourcelock_test
+package kubelock_test
 
 import (
 	"context"
@@ -15,8 +15,9 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelock"
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
-	"github.com/ndyakov/go-redlock/resourcelock"
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 )
 
 // These rules matter only in orders of events that random faults rarely produce.
@@ -32,14 +33,14 @@ func (p *pod) wantLost(t *testing.T) {
 // The new server has the copy, as a replica would. Followers that still reach the marked one see it expire there.
 func TestOrLeaseLivesOnNoOtherServerThanTheMarkedOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, newServers(t, 1).withIDs())
+		c := newCluster(t, redisnodes.Start(t, 1).WithID("e1"))
 		a := c.start("a")
 		a.setFate(refuseAll)
 		time.Sleep(2 * leaseDuration)
 		if !a.leads() {
 			t.Fatal("the leader does not live on Redis")
 		}
-		c.redis.withID("e2")
+		c.redis.WithID("e2")
 		time.Sleep(retryPeriod)
 		a.wantLost(t)
 	})
@@ -69,13 +70,13 @@ func (c *cutOffAtRemoval) Update(ctx context.Context, lease *coordinationv1.Leas
 func TestOrLeaseGivesUpItsMarkBeforeItRemovesIt(t *testing.T) {
 	inCluster(t, func(t *testing.T, c cluster) {
 		client := new(cutOffAtRemoval)
-		a := c.start("a", func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) {
+		a := c.start("a", func(cfg *kubelock.Config, _ *leaderelection.LeaderElectionConfig) {
 			client.LeaseInterface, cfg.OrLease.Client = cfg.OrLease.Client.Leases("ns"), client
 		})
 		b := c.start("b")
-		a.toRedis.each(func(l *bubble.Link) { l.Hold(bubble.Both) })
+		a.toRedis.Each(func(l *bubble.Link) { l.Hold(bubble.Both) })
 		time.Sleep(2*retryPeriod + time.Second)
-		a.toRedis.each(func(l *bubble.Link) { l.Release(bubble.Both) }) // in time for its copy
+		a.toRedis.Each(func(l *bubble.Link) { l.Release(bubble.Both) }) // in time for its copy
 		time.Sleep(leaseDuration + 2*retryPeriod)
 		if a.wantLost(t); !client.isCutOff.Load() || !b.leads() {
 			t.Error("the mark was not removed, or the follower does not lead")
@@ -90,8 +91,8 @@ func TestOrLeaseLeavesTheLockDelayThatItsCopyHasSkipped(t *testing.T) {
 		a.setFate(refuseAll)
 		b.setFate(refuseAll) // so that it does not ask a to step down
 		time.Sleep(2 * leaseDuration)
-		a.toRedis.silence()
-		c.redis.deleteLease()
+		a.toRedis.Silence()
+		c.redis.DeleteLease()
 
 		other := newCluster(t, c.redis).start("other")
 		other.stop()
@@ -120,7 +121,7 @@ func TestOrLeaseEndsAfterALaterHolderHasReleasedTheLease(t *testing.T) {
 
 // A free key shows nothing if the leader has another one.
 func TestOrLeaseTakesNoProofFromAnotherNameOrDatabase(t *testing.T) {
-	renamed := func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) {
+	renamed := func(cfg *kubelock.Config, _ *leaderelection.LeaderElectionConfig) {
 		cfg.OrLease.Name, cfg.Name = cfg.Name, "renamed"
 	}
 	for name, startFollower := range map[string]func(cluster) *pod{
@@ -131,7 +132,7 @@ func TestOrLeaseTakesNoProofFromAnotherNameOrDatabase(t *testing.T) {
 			return c.start("b", renamed)
 		},
 		"database": func(c cluster) *pod {
-			c.redis = newServers(c.t, len(c.redis)).withIDs()
+			c.redis = redisnodes.Start(c.t, len(c.redis)).WithID("e1")
 			return c.start("b")
 		},
 	} {

@@ -1,4 +1,4 @@
-package resourcelock_test
+package kubelock_test
 
 import (
 	"context"
@@ -12,30 +12,24 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/leaderelection"
+	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 	"k8s.io/utils/ptr"
 
 	"github.com/ndyakov/go-redlock/election"
-	internal "github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kube/kubelease"
+	"github.com/ndyakov/go-redlock/internal/kube/kubelock"
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/redlock"
-	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
 // test/sim/orlease has the outages. These tests are about what else works with OrLease.
 
-var errRefused = errors.New("refused")
-
-func refuseAll(leaseserver.Request) leaseserver.Fate { return leaseserver.Fate{Refusal: errRefused} }
-
-func inCluster(t *testing.T, f func(*testing.T, cluster)) {
-	inBoth(t, func(t *testing.T, s servers) { f(t, newCluster(t, s.withIDs())) })
-}
-
 func TestOrLeaseMarksTheLeaseOnlyWhileItLivesOnRedis(t *testing.T) {
 	inCluster(t, func(t *testing.T, c cluster) {
-		a := c.start("a", func(cfg *resourcelock.Config, lec *leaderelection.LeaderElectionConfig) {
+		a := c.start("a", func(cfg *kubelock.Config, lec *leaderelection.LeaderElectionConfig) {
 			cfg.MaxAPIOutage, lec.ReleaseOnCancel = time.Minute, false
 		})
 		for _, step := range []struct {
@@ -44,8 +38,8 @@ func TestOrLeaseMarksTheLeaseOnlyWhileItLivesOnRedis(t *testing.T) {
 			want time.Duration
 		}{
 			{"the start", func() {}, time.Minute},
-			{"the loss of Redis", a.toRedis.silence, leaseDuration},
-			{"the return of Redis", a.toRedis.mend, time.Minute},
+			{"the loss of Redis", a.toRedis.Silence, leaseDuration},
+			{"the return of Redis", a.toRedis.Mend, time.Minute},
 		} {
 			step.do()
 			time.Sleep(2*retryPeriod + 10*time.Millisecond)
@@ -64,9 +58,9 @@ func TestOrLeaseMarksTheLeaseOnlyWhileItLivesOnRedis(t *testing.T) {
 
 func TestOrLeaseLivesOnItsLeaseAloneIfRedisHasNoID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, newServers(t, 1))
+		c := newCluster(t, redisnodes.Start(t, 1))
 		a := c.start("a")
-		if stated := c.statedDuration(); stated != leaseDuration || !c.redis.hasLease() || len(a.linesWith("its ID")) != 1 {
+		if stated := c.statedDuration(); stated != leaseDuration || !c.redis.HasLease() || len(a.linesWith("its ID")) != 1 {
 			t.Errorf("the Lease states %v, and the log has %q", stated, a.linesWith(""))
 		}
 		a.setFate(refuseAll)
@@ -79,19 +73,19 @@ func TestOrLeaseLivesOnItsLeaseAloneIfRedisHasNoID(t *testing.T) {
 
 func TestOrLeaseHasOneEntryAndItsAdvertisedValueAfterAnOutageOfRedis(t *testing.T) {
 	inCluster(t, func(t *testing.T, c cluster) {
-		a, reader := c.start("a"), c.redis.manager(t)
+		a, reader := c.start("a"), c.redis.Manager(t)
 		if err := a.lock.Proclaim(t.Context(), "first"); err != nil {
 			t.Fatal(err)
 		}
-		a.toRedis.each((*bubble.Link).Cut)
+		a.toRedis.Each((*bubble.Link).Cut)
 		time.Sleep(2 * leaseDuration)
 		if err := a.lock.Proclaim(t.Context(), "second"); !errors.Is(err, redlock.ErrInconclusive) || errors.Is(err, redlock.ErrLockLost) {
 			t.Errorf("without Redis, Proclaim returns %v", err)
 		}
-		a.toRedis.mend()
+		a.toRedis.Mend()
 		time.Sleep(leaseDuration)
 
-		h, err := internal.Read(t.Context(), reader, internal.KeysOf("ns", "name"))
+		h, err := candidate.Read(t.Context(), reader, candidate.KeysOf("ns", "name"))
 		if err != nil || h.Advertised != "second" || h.Epoch != a.lock.Epoch() || !a.leads() {
 			t.Errorf("Redis has %+v, %v", h, err)
 		}
@@ -108,9 +102,9 @@ func TestOrLeaseKeepsNoEntryOfAProof(t *testing.T) {
 	inCluster(t, func(t *testing.T, c cluster) {
 		a, b := c.start("a"), c.start("b")
 		a.setFate(refuseAll)
-		a.toRedis.each((*bubble.Link).Cut)
+		a.toRedis.Each((*bubble.Link).Cut)
 		time.Sleep(leaseDuration + 2*retryPeriod)
-		terms, err := election.History(t.Context(), c.redis.manager(t), "ns", "name")
+		terms, err := election.History(t.Context(), c.redis.Manager(t), "ns", "name")
 		if err != nil || !b.leads() || len(terms) != 2 || terms[0].Reason != redlock.EndExpired || terms[1].Epoch != terms[0].Epoch+1 {
 			t.Errorf("the history is %+v, %v", terms, err)
 		}
@@ -143,11 +137,11 @@ func TestOrLeaseHandsOverToTheSuccessorThatWasNamed(t *testing.T) {
 			return leaseserver.Fate{AnswerDelay: 100 * time.Millisecond}
 		})
 		time.Sleep(3 * retryPeriod)
-		if err := c.redis.manager(t).RequestHandover(t.Context(), "{ns/name}:lease", "slow"); err != nil {
+		if err := c.redis.Manager(t).RequestHandover(t.Context(), "{ns/name}:lease", "slow"); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * retryPeriod)
-		if cause := context.Cause(a.work); !errors.Is(cause, resourcelock.ErrSteppedDown) || b.leads() || !slow.leads() {
+		if cause := context.Cause(a.work); !errors.Is(cause, election.ErrSteppedDown) || b.leads() || !slow.leads() {
 			t.Errorf("the work ends with %v, and %q leads", cause, kubelease.Holder(c.lease()))
 		}
 	})
@@ -157,9 +151,9 @@ func TestOrLeaseHandsOverToTheSuccessorThatWasNamed(t *testing.T) {
 func TestOrLeaseIsSupersededAlsoWithoutRedis(t *testing.T) {
 	inCluster(t, func(t *testing.T, c cluster) {
 		a, b := c.start("a"), c.start("b")
-		a.toRedis.silence()
-		b.toRedis.silence()
-		if err := internal.From(a.work).Lease.Supersede(t.Context(), 1000); err != nil {
+		a.toRedis.Silence()
+		b.toRedis.Silence()
+		if err := candidate.From(a.work).Lease.Supersede(t.Context(), 1000); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(4 * retryPeriod)
@@ -175,7 +169,7 @@ func TestOrLeaseNamesTheLeaderOfAnotherClusterOnceAMinute(t *testing.T) {
 		first := other.start("first")
 		a := c.start("a")
 		time.Sleep(2 * retryPeriod)
-		c.start("b", func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) { cfg.Priority = 1 })
+		c.start("b", func(cfg *kubelock.Config, _ *leaderelection.LeaderElectionConfig) { cfg.Priority = 1 })
 		time.Sleep(4 * leaseDuration)
 		if !first.leads() || !a.leads() {
 			t.Fatalf("a term has ended: %v, %v", context.Cause(first.work), context.Cause(a.work))
@@ -193,7 +187,7 @@ func TestOrLeaseNeedsRedisAfterATermThatBeganWithBothStores(t *testing.T) {
 			ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{kubelease.EpochAnnotation: "7"}},
 			Spec:       coordinationv1.LeaseSpec{HolderIdentity: ptr.To("")}, // by a follower that has not got Redis
 		})
-		old := c.redis.manager(t).NewLock("{ns/name}:lease", redlock.WithAutoRenew(retryPeriod))
+		old := c.redis.Manager(t).NewLock("{ns/name}:lease", redlock.WithAutoRenew(retryPeriod))
 		if err := old.TryLock(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -229,7 +223,7 @@ func TestGetOfAUserDoesNotWaitWithOrLease(t *testing.T) {
 func TestHealthCheckRunsOncePerRetryPeriod(t *testing.T) {
 	inCluster(t, func(t *testing.T, c cluster) {
 		var checks atomic.Int32
-		c.start("a", func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) {
+		c.start("a", func(cfg *kubelock.Config, _ *leaderelection.LeaderElectionConfig) {
 			cfg.RetryPeriod, cfg.HealthCheck = 10*time.Second, func(context.Context) error { checks.Add(1); return nil }
 		})
 		time.Sleep(time.Minute)
@@ -240,13 +234,11 @@ func TestHealthCheckRunsOncePerRetryPeriod(t *testing.T) {
 }
 
 func TestRenewalThatNoStoreConfirmsEndsWithTheErrorOfItsContext(t *testing.T) {
-	inBoth(t, func(t *testing.T, s servers) {
-		leader := newCluster(t, s.withIDs()).start("leader")
-		leader.setFate(func(leaseserver.Request) leaseserver.Fate { return leaseserver.Fate{Refusal: errors.New("refused")} })
-		for _, link := range leader.toRedis {
-			link.Cut()
-		}
-		err := leader.lock.Update(t.Context(), recordOf(leader.lock, leaseDuration))
+	inCluster(t, func(t *testing.T, c cluster) {
+		leader := c.start("leader")
+		leader.setFate(refuseAll)
+		leader.toRedis.Each((*bubble.Link).Cut)
+		err := leader.lock.Update(t.Context(), rl.LeaderElectionRecord{HolderIdentity: "leader"})
 		if !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, redlock.ErrInconclusive) {
 			t.Errorf("the error is %v", err)
 		}
