@@ -195,8 +195,8 @@ func TestNamedSuccessorKeepsItsTermAgainstAnyPriority(t *testing.T) {
 }
 
 func TestFollowerOfEqualRankReadsOncePerLeaseDuration(t *testing.T) {
-	// The follower reads when the TTL that it saw would end, which is after seven renewals. Only whole periods have the same number
-	// of reads whenever the first one was.
+	// The follower reads again when the TTL that it has seen would end, which is every 14 s. The test counts over a multiple of that
+	// period, so that the count does not depend on the time of the first read.
 	const readPeriod = 14 * time.Second
 	commands := func(priority int) (n int) {
 		inContest(t, func(c contest) {

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ndyakov/go-redlock/internal/outage"
 )
 
 // queues has a queue for each key for which Locks of a Manager wait. It is safe for concurrent use.
@@ -21,8 +23,8 @@ type queue struct {
 	tail  *waiter // guarded by queues.mu
 	watch *Watch  // nil until the first has to wait
 
-	heldUntil    time.Time // another holder has the lease until then, unless it releases it
-	failingSince time.Time // The time is zero unless too few nodes have answered the last attempt.
+	heldUntil time.Time     // another holder has the lease until then, unless it releases it
+	outage    outage.Streak // It counts the attempts that too few nodes have answered.
 
 	failure atomic.Pointer[QuorumError] // All waiters read why the last attempt has failed.
 }
@@ -93,7 +95,7 @@ func (qs *queues) leave(w *waiter) {
 
 // setHeld tells the next waiters that l holds the lease, and until when at the latest.
 func (q *queue) setHeld(l *Lock) {
-	q.heldUntil, q.failingSince = l.ValidUntil(), time.Time{}
+	q.heldUntil, q.outage = l.ValidUntil(), outage.Streak{}
 	if q.watch != nil {
 		q.watch.resetRaces()
 	}
@@ -105,14 +107,7 @@ func (q *queue) setHeld(l *Lock) {
 // recordFailure takes the error of an attempt, and returns for how long too few nodes have answered.
 func (q *queue) recordFailure(failure *QuorumError) (failingFor time.Duration) {
 	q.failure.Store(failure)
-	if !failure.isOutage() {
-		q.failingSince = time.Time{}
-		return 0
-	}
-	if q.failingSince.IsZero() {
-		q.failingSince = time.Now()
-	}
-	return time.Since(q.failingSince)
+	return q.outage.Record(failure.isOutage())
 }
 
 // lastFailure returns why the last attempt has failed, or nil.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
+	"github.com/ndyakov/go-redlock/internal/outage"
 )
 
 // Lock acquires the lease. If another holder has it, Lock waits until ctx ends, or for as long as [WithMaxWait] allows. The release
@@ -118,7 +119,7 @@ const maxQuickCollisions = 10
 // previous first waiter has left in the queue.
 func (w wait) acquireAsFirst(q *queue) error {
 	l, began, err := w.l, time.Now(), q.lastFailure()
-	var refusedSince time.Time
+	var refusals outage.Streak
 	for collisions := backoff.Collisions(0); ; {
 		if stop := w.awaitRelease(q); stop != nil {
 			return w.interrupted(stop, err)
@@ -132,7 +133,7 @@ func (w wait) acquireAsFirst(q *queue) error {
 			return err
 		}
 		l.warnOfOutage(failure, q.recordFailure(failure))
-		if w.isOver() || l.passwordRefusedTooLong(failure, &refusedSince) {
+		if w.isOver() || l.passwordRefusedTooLong(failure, &refusals) {
 			return err
 		}
 		l.warnOfNesting(began)
@@ -206,13 +207,6 @@ func (w wait) awaitRelease(q *queue) (stop error) {
 
 // passwordRefusedTooLong reports whether a majority is out of reach for a refused password, and has been for the TTL of the Lock.
 // Before that the password may just be changing.
-func (l *Lock) passwordRefusedTooLong(failure *QuorumError, since *time.Time) bool {
-	if !failure.refusesPassword() {
-		*since = time.Time{}
-		return false
-	}
-	if since.IsZero() {
-		*since = time.Now()
-	}
-	return time.Since(*since) >= l.opts.expiry
+func (l *Lock) passwordRefusedTooLong(failure *QuorumError, refusals *outage.Streak) bool {
+	return refusals.Record(failure.refusesPassword()) >= l.opts.expiry
 }

@@ -65,11 +65,11 @@ func (e *Elector) BindFlags(flags *flag.FlagSet) {
 // takes the Lease at once if the holder was an earlier call of this Elector, or an earlier process of this container. Until it leads
 // itself, OnNewLeader does not get its identity.
 func (e *Elector) RunOrDie(ctx context.Context, config leaderelection.LeaderElectionConfig) {
-	le, err := e.NewLeaderElector(config)
+	le, err := e.configure(config)
 	if err == nil {
 		err = le.run(ctx)
 	}
 	if err != nil {
-		panic(err)
+		panic(wrap(err))
 	}
 }

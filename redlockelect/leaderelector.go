@@ -27,32 +27,47 @@ type LeaderElector struct {
 // NewLeaderElector replaces leaderelection.NewLeaderElector. It reads the flags and the variables, and returns an error for what would
 // make [Elector.RunOrDie] panic. It does not use the network.
 func (e *Elector) NewLeaderElector(config leaderelection.LeaderElectionConfig) (*LeaderElector, error) {
-	le := &LeaderElector{elector: e, config: config}
-	if err := le.check(); err != nil {
-		return nil, fmt.Errorf("redlockelect: %w", err)
+	le, err := e.configure(config)
+	if err == nil {
+		err = le.tryRun()
+	}
+	if err != nil {
+		return nil, wrap(err)
 	}
 	return le, nil
 }
 
-func (le *LeaderElector) check() (err error) {
-	if le.stock, err = leaderelection.NewLeaderElector(le.config); err != nil {
-		return err
+func (e *Elector) configure(config leaderelection.LeaderElectionConfig) (*LeaderElector, error) {
+	stock, err := leaderelection.NewLeaderElector(config)
+	if err != nil {
+		return nil, err
 	}
-	if le.settings, err = le.elector.readSettings(); err != nil || !le.settings.hasRedis() {
-		return err
+	settings, err := e.readSettings()
+	if err != nil {
+		return nil, err
 	}
-	if _, err := le.elector.newRun(le.settings, le.config, klog.Background().WithName("redlock")); err != nil {
+	return &LeaderElector{elector: e, settings: settings, config: config, stock: stock}, nil
+}
+
+// tryRun sets up a run and drops it, because Run cannot return an error.
+func (le *LeaderElector) tryRun() error {
+	if !le.settings.hasRedis() {
+		return nil
+	}
+	if _, err := le.elector.newRun(le.settings, le.config, loggerOf(context.Background())); err != nil {
 		return err
 	}
 	le.elector.redis.leave()
 	return nil
 }
 
+func wrap(err error) error { return fmt.Errorf("redlockelect: %w", err) }
+
 // Run takes part in the election as [Elector.RunOrDie] describes, and also gives config.WatchDog its elector. If a file with a password
 // or a certificate has become unreadable, it logs that, waits for a RetryPeriod, and ends as after a term.
 func (le *LeaderElector) Run(ctx context.Context) {
 	if err := le.run(ctx); err != nil {
-		loggerOf(ctx).Error(err, "Cannot take part in the election")
+		loggerOf(ctx).Error(wrap(err), "Cannot take part in the election")
 		backoff.Sleep(ctx, le.config.RetryPeriod)
 		le.config.Callbacks.OnStoppedLeading()
 	}
@@ -71,7 +86,7 @@ func (le *LeaderElector) run(ctx context.Context) error {
 	}
 	r, err := e.newRun(le.settings, le.config, logger)
 	if err != nil {
-		return fmt.Errorf("redlockelect: %w", err)
+		return err
 	}
 	defer e.redis.leave()
 	le.latest.Store(r)

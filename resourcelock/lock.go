@@ -69,7 +69,7 @@ func (l *Lock) Proclaim(ctx context.Context, value string) error {
 }
 
 // Collector returns the metrics of this candidate for a Prometheus registry. They are those of package election.
-func (l *Lock) Collector() prometheus.Collector { return l.core().Collector() }
+func (l *Lock) Collector() prometheus.Collector { return l.core().Metrics() }
 
 // Probe returns an error if this candidate cannot lead as it is configured, for a readiness check. It changes nothing that others see.
 //

@@ -37,14 +37,7 @@ func inBubble(now time.Time) bool {
 const year2020 = 1577836800 // in seconds since 1970
 
 // Elapsed returns the time since i, by the clock that shows more. It is negative if i is in the future.
-func (i Instant) Elapsed() time.Duration {
-	elapsed := time.Since(i.mono)
-	if i.boot == 0 {
-		return elapsed
-	}
-	boot, _ := read(sinceBoot)
-	return max(elapsed, boot-i.boot)
-}
+func (i Instant) Elapsed() time.Duration { return Now().Sub(i) }
 
 // Suspended returns how long the machine has been suspended since i. Its error is the time between two readings of a clock.
 func (i Instant) Suspended() time.Duration {

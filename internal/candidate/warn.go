@@ -6,6 +6,7 @@ import (
 
 	"github.com/go-logr/logr"
 
+	"github.com/ndyakov/go-redlock/internal/outage"
 	"github.com/ndyakov/go-redlock/internal/warning"
 )
 
@@ -15,8 +16,8 @@ type Warner struct {
 	election      slog.Attr
 	leaseDuration time.Duration
 
-	failingSince time.Time // The time is zero unless the last attempt has failed.
-	lastEpoch    uint64
+	failures  outage.Streak
+	lastEpoch uint64
 }
 
 // NewWarner returns a Warner, or nil if the program has given a logger.
@@ -32,14 +33,12 @@ func (w *Warner) RecordAttempt(err error) {
 	if w == nil {
 		return
 	}
-	if err == nil || IsContended(err) {
-		w.failingSince = time.Time{}
+	hasFailed := err != nil && !IsContended(err)
+	failingFor := w.failures.Record(hasFailed)
+	if !hasFailed {
 		return
 	}
-	if w.failingSince.IsZero() {
-		w.failingSince = time.Now()
-	}
-	if message := warningFor(err, time.Since(w.failingSince), w.leaseDuration); message != "" {
+	if message := warningFor(err, failingFor, w.leaseDuration); message != "" {
 		warning.Log(time.Minute, message, w.election, slog.String("error", Explain(err)))
 	}
 }

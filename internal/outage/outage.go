@@ -1,4 +1,4 @@
-// Package outage decides which results of a repeated call are worth a line in the log.
+// Package outage follows the results of a repeated call: for how long it has failed, and which results are worth a line in the log.
 package outage
 
 import "time"

@@ -1,4 +1,4 @@
-// Package redislog sends the lines of go-redis to the logger of an election.
+// Package redislog sends the lines of go-redis to the logger of an election, or of the command.
 package redislog
 
 import (

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -66,9 +65,7 @@ func (l *Lock) Epoch() uint64 {
 	return 0
 }
 
-func (l *Lock) Collector() prometheus.Collector { return l.metrics }
-
-// Metrics returns the Config.LastMetrics of the next Lock.
+// Metrics returns the collector of this Lock. It can be the Config.LastMetrics of the next.
 func (l *Lock) Metrics() *leadermetrics.Metrics { return l.metrics }
 
 func (l *Lock) Check() error { return l.candidate.Check() }

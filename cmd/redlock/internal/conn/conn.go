@@ -4,17 +4,15 @@ package conn
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
 	"github.com/go-logr/logr"
-	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/internal/memredis"
+	"github.com/ndyakov/go-redlock/internal/redislog"
 )
 
 // ErrUnreachable means that too few nodes can be used.
@@ -53,7 +51,7 @@ func (f *Flags) Open(ctx context.Context, log logr.Logger) (*Connection, error) 
 
 // OpenWithoutPing is like Open, but does not check whether Redis can be reached.
 func (f *Flags) OpenWithoutPing(log logr.Logger) (*Connection, error) {
-	redisLog.Store(&log)
+	redislog.SendTo(log.V(1), false) // The commands return the errors of connections too, so these lines are for debugging.
 	c := newConnection(f.config.Manager.OperationTimeout)
 	if err := c.open(f, log); err != nil {
 		c.Close()
@@ -105,19 +103,4 @@ func (c *Connection) Close() {
 	if c.embedded != nil {
 		c.embedded.Close()
 	}
-}
-
-// redisLogger is the logger of go-redis. It logs connection errors at a high level, because the commands return them too.
-type redisLogger struct{}
-
-// redisLog is replaced instead of the logger of go-redis, which its lower versions do not guard.
-var redisLog atomic.Pointer[logr.Logger]
-
-func init() {
-	redisLog.Store(new(logr.Logger))
-	redis.SetLogger(redisLogger{})
-}
-
-func (redisLogger) Printf(_ context.Context, format string, v ...any) {
-	redisLog.Load().V(1).Info(fmt.Sprintf(format, v...))
 }

@@ -58,9 +58,13 @@ const (
 
 // board has the current Status, and sends every change to its readers. It is safe for concurrent use.
 type board struct {
-	mu         sync.Mutex
-	status     Status
-	term       *term // It changes together with status, because a reader may report its end as soon as it learns of it.
+	mu sync.Mutex
+
+	// status and term change together. A reader that sees a new term in the status may report at once that its work is done, and
+	// that report needs the term.
+	status Status
+	term   *term
+
 	readers    map[chan Status]*reader
 	attendance attendance
 	unread     chan struct{} // closed while there is no reader that may work
