@@ -89,7 +89,7 @@ func (s *Scheduler) readStatus(ctx context.Context, name string) (Status, error)
 		return statusOf(sum, nil, job), nil
 	}
 	terms, err := sum.History(ctx, s.cfg.Manager, keys)
-	if err != nil && !candidate.IsForbidden(err) {
+	if err != nil && !candidate.IsNoPermission(err) {
 		return Status{}, err
 	}
 	return statusOf(sum, terms, job), nil

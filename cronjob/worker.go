@@ -179,7 +179,7 @@ func (w *worker) readControl(ctx context.Context) error {
 	switch c, err := w.redis.ReadControl(ctx); {
 	case err == nil:
 		w.update(func(f *facts) { f.observeControl(c) })
-	case candidate.IsForbidden(err):
+	case candidate.IsNoPermission(err):
 		w.reportMissingRights()
 	default:
 		return err
@@ -214,7 +214,7 @@ func (w *worker) publish(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, timeToRecord(w.s.cfg.LeaseDuration))
 	defer cancel()
 	switch err := w.redis.Send(ctx, runs.Publish(p.requests), p.job().Since); {
-	case candidate.IsForbidden(err):
+	case candidate.IsNoPermission(err):
 		w.reportMissingRights()
 		return nil
 	case err != nil:

@@ -74,7 +74,7 @@ func (g *globals) raiseCounters(ctx context.Context, nodes []conn.Node, keys can
 		group.Go(func() {
 			epoch, err := keys.HighestCounter(func(key string) (uint64, error) {
 				epoch, err := raiseCounter(ctx, n, key, floor)
-				if floor > 0 && candidate.IsForbidden(err) {
+				if floor > 0 && candidate.IsNoPermission(err) {
 					forbidden[i] = key
 				}
 				return epoch, err

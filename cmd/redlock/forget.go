@@ -48,7 +48,7 @@ func forget(ctx context.Context, t target) (string, error) {
 	switch err := settings.NewJob(t.name, logr.Discard()).Forget(ctx); {
 	case errors.Is(err, runs.ErrRunning):
 		return "", fmt.Errorf("cannot forget %s: %s", t.name, t.explainBusyLease(ctx))
-	case candidate.IsForbidden(err):
+	case candidate.IsNoPermission(err):
 		return "", fmt.Errorf("cannot forget %s: the Redis user needs ~%s*, and the commands of a job: %w", t.name, t.keys.ControlLock, err)
 	case err != nil:
 		return "", fmt.Errorf("cannot forget %s: %w", t.name, err)

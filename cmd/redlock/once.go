@@ -23,7 +23,7 @@ import (
 func (r *runner) beginRun(leading context.Context, term *candidate.Term) (begun bool, _ error) {
 	last, err := runs.Read(leading, r.redis.Manager, r.lastRunKey)
 	end := time.Now().Add(r.leaseDuration)
-	for err != nil && !candidate.IsForbidden(err) && time.Now().Before(end) && backoff.Sleep(leading, r.leaseDuration/60) {
+	for err != nil && !candidate.IsNoPermission(err) && time.Now().Before(end) && backoff.Sleep(leading, r.leaseDuration/60) {
 		last, err = runs.Read(leading, r.redis.Manager, r.lastRunKey)
 	}
 	switch ago := countedAgo(last); {

@@ -30,7 +30,7 @@ func (t *target) read(ctx context.Context) error {
 	t.holder, _ = candidate.Read(ctx, m, t.keys) // it only makes the answer more precise
 	s, err := runs.ReadState(ctx, m, t.keys)
 	t.record, t.last, t.control = s.Record, s.Shown(), s.Requests()
-	if candidate.IsForbidden(err) {
+	if candidate.IsNoPermission(err) {
 		return fmt.Errorf("cannot read %s: the Redis user needs ~%s*: %w", t.name, t.keys.ControlLock, err)
 	}
 	return err

@@ -76,26 +76,24 @@ func (c *Candidate) attempt(ctx context.Context, a *Attempt, hasYielded bool) (_
 	if a.AwaitDelay {
 		try = t.Lock.TryLockAfterDelay
 	}
-	request := wire.Request{Rank: t.metadata.score(), HasRank: !c.isJob && !c.isHoldingBack(), HasYielded: hasYielded}
+	request := wire.Request{Rank: t.metadata.first.score(), HasRank: !c.isJob && !c.isHoldingBack(), HasYielded: hasYielded}
 	result, err := leases.Acquire(ctx, t.Lock, try, request)
 	c.recordAttempt(t, err)
 	if err != nil {
 		return nil, result.Better, err
 	}
-	t.Epoch, t.pinned = t.Lock.FencingToken(), c.endChallenge(result.Reserved && !c.isJob)
+	t.Epoch, t.metadata.isPinned = t.Lock.FencingToken(), c.endChallenge(result.Reserved && !c.isJob)
 	return t, 0, nil
 }
 
 func (c *Candidate) newTerm(a *Attempt, began time.Time, isCopy bool) *Term {
-	t := &Term{Election: c.Election, candidate: c, leaseDuration: a.LeaseDuration, began: began, published: make(chan Metadata, 1)}
-	t.metadata = *cmp.Or(a.Metadata, &Metadata{HolderIdentity: c.Identity, LeaderTransitions: c.lastTransitions() + 1})
-	t.metadata.LeaseDurationSeconds = int(math.Ceil(a.LeaseDuration.Seconds()))
-	t.metadata.AcquireTime = began.Truncate(time.Second) // Readers get whole seconds, and SameTerm compares the times.
-	t.metadata.Advertised, t.metadata.Rank, t.metadata.Ranked = c.cfg.Advertise, c.Rank(), !c.isJob
-	t.metadata.Instance = c.Instance()
-	t.metadata.IsCopy = isCopy
-	t.published <- t.metadata
-	return t
+	m := *cmp.Or(a.Metadata, &Metadata{HolderIdentity: c.Identity, LeaderTransitions: c.lastTransitions() + 1})
+	m.LeaseDurationSeconds = int(math.Ceil(a.LeaseDuration.Seconds()))
+	m.AcquireTime = began.Truncate(time.Second) // Readers get whole seconds, and SameTerm compares the times.
+	m.Advertised, m.Rank, m.Ranked = c.cfg.Advertise, c.Rank(), !c.isJob
+	m.Instance = c.Instance()
+	m.IsCopy = isCopy
+	return &Term{Election: c.Election, candidate: c, leaseDuration: a.LeaseDuration, began: began, metadata: newPublisher(m)}
 }
 
 func (c *Candidate) newLock(a *Attempt, more ...redlock.LockOption) *redlock.Lock {

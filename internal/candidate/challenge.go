@@ -91,7 +91,7 @@ func (c *Candidate) askToStepDown(ctx context.Context, h Holder) {
 		successor = c.Identity
 	}
 	err := c.cfg.Manager.RequestHandover(ctx, c.Keys.Lease, successor)
-	if IsForbidden(err) {
+	if IsNoPermission(err) {
 		err = c.cfg.Manager.RequestRelease(ctx, c.Keys.Lease)
 	}
 	if err != nil {

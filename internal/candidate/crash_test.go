@@ -14,6 +14,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/internal/testkit/kubelet"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
+	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -54,6 +55,7 @@ const ttl = 15 * time.Second
 type cluster struct {
 	t       *testing.T
 	servers []*miniredis.Miniredis
+	links   []*bubble.Link // These are the links of the latest Manager.
 }
 
 func inBothModes(t *testing.T, test func(*testing.T, *cluster)) {
@@ -73,8 +75,10 @@ func inBothModes(t *testing.T, test func(*testing.T, *cluster)) {
 
 func (c *cluster) manager() *redlock.Manager {
 	var nodes []redlock.Node
+	c.links = nil
 	for _, server := range c.servers {
-		nodes = append(nodes, bubble.NewLink(server).Client(c.t))
+		link := bubble.NewLink(server)
+		nodes, c.links = append(nodes, link.Client(c.t)), append(c.links, link)
 	}
 	m, err := redlock.NewWithConfig(redlock.Config{}, nodes...)
 	must.Succeed(c.t, err)
@@ -198,6 +202,39 @@ func TestCrashesCountUntilATermHasLastedForAnHour(t *testing.T) {
 			_, err := leader.Acquire(t.Context(), candidate.Attempt{LeaseDuration: lasts})
 			must.Succeed(c.t, err)
 			time.Sleep(lasts * 3 / 4)
+		}
+	})
+}
+
+func TestLateWriteOfACrashedLeaderEndsNoLockDelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &cluster{t: t, servers: redisnodes.Start(t, 3)}
+		c.lead(c.start(2, 1, true))
+		leader := c.start(1, 1, true)
+		slowLink := c.links[2]
+		c.isHeldFor(leader) // The read opens the connections.
+		synctest.Wait()
+		for _, server := range c.servers {
+			server.Del("{/web}:lease")
+			server.Del("{/web}:timer")
+		}
+		slowLink.Hold(bubble.ToServer)
+		term := leader.NewTerm(candidate.Attempt{LeaseDuration: ttl}, 7, time.Now(), false)
+		_, err := term.Copy(t.Context(), term.FirstMetadata())
+		must.Succeed(t, err)
+
+		next := c.start(1, 2, true)
+		if c.isHeldFor(next) {
+			t.Fatal("the term is not ended")
+		}
+		synctest.Wait()
+		slowLink.Release(bubble.ToServer)
+		for waited := time.Duration(0); waited < ttl-3*time.Second; waited += time.Second {
+			synctest.Wait()
+			if _, err := next.Acquire(t.Context(), candidate.Attempt{LeaseDuration: ttl}); !errors.Is(err, redlock.ErrNotAcquired) {
+				t.Fatalf("an attempt after %v returns %v", waited, err)
+			}
+			time.Sleep(time.Second)
 		}
 	})
 }

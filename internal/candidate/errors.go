@@ -42,8 +42,8 @@ func (e floorError) Unwrap() error { return e.error }
 // IsOfFenceFloor reports whether an attempt has failed because of an error of Config.FenceFloor.
 func IsOfFenceFloor(err error) bool { return errors.As(err, new(floorError)) }
 
-// IsForbidden reports whether the Redis user lacks a right.
-func IsForbidden(err error) bool {
+// IsNoPermission reports whether the Redis user lacks a right.
+func IsNoPermission(err error) bool {
 	return anyNode(err, func(err error) bool { return redis.HasErrorPrefix(err, "NOPERM") })
 }
 

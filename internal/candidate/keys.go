@@ -57,11 +57,11 @@ func (k Keys) LastEpoch(ctx context.Context, m *redlock.Manager) (uint64, error)
 // HighestCounter calls get for both counters, and returns the higher result. The Redis user needs the right to one of them.
 func (k Keys) HighestCounter(get func(key string) (uint64, error)) (uint64, error) {
 	epoch, epochErr := get(k.Epoch)
-	if epochErr != nil && !IsForbidden(epochErr) {
+	if epochErr != nil && !IsNoPermission(epochErr) {
 		return 0, epochErr
 	}
 	fence, err := get(k.Fence)
-	if IsForbidden(err) {
+	if IsNoPermission(err) {
 		return epoch, epochErr
 	}
 	return max(epoch, fence), err

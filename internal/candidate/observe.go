@@ -79,7 +79,7 @@ func (c *Candidate) recordAttempt(t *Term, err error) {
 		return
 	}
 	if o.uncertainSince.IsZero() {
-		o.uncertainSince = t.metadata.AcquireTime
+		o.uncertainSince = t.metadata.first.AcquireTime
 	}
 	o.uncertainUntil = time.Now().Add(t.leaseDuration)
 }

@@ -5,7 +5,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -65,38 +64,4 @@ func (c *Candidate) RankCheckPeriod(h Holder) time.Duration {
 		return c.cfg.RetryPeriod
 	}
 	return redlock.MaxExpiry
-}
-
-// publishRank stores the rank of t in its lease whenever it changes, until ctx ends.
-func (t *Term) publishRank(ctx context.Context) {
-	c, stored, isUncertain := t.candidate, t.metadata.Rank, false
-	for ctx.Err() == nil {
-		recovered, unhealthy := c.ability.Recovered(), c.ability.Unhealthy()
-		rank := t.rank()
-		if rank != stored || isUncertain {
-			if isUncertain = t.publish(ctx, func(m *Metadata) { m.Rank = rank }) != nil; isUncertain {
-				backoff.Sleep(ctx, RetryAfter(c.cfg.RetryPeriod))
-				continue
-			}
-			stored = rank
-		}
-		if c.ability == nil {
-			return
-		}
-		changed := unhealthy
-		if rank.Unable {
-			changed = recovered
-		}
-		select {
-		case <-changed.Done():
-		case <-ctx.Done():
-		}
-	}
-}
-
-// rank returns the current rank of the leader.
-func (t *Term) rank() Rank {
-	r := t.candidate.Rank()
-	r.Pinned = t.pinned
-	return r
 }

@@ -34,7 +34,7 @@ func (c *Candidate) NextEpoch(ctx context.Context, a Attempt) (uint64, error) {
 // NewTerm returns a term that the Kubernetes Lease has decided. The caller must set its Lease.
 func (c *Candidate) NewTerm(a Attempt, epoch uint64, began time.Time, wasReserved bool) *Term {
 	t := c.newTerm(&a, began, true)
-	t.Epoch, t.pinned = epoch, c.endChallenge(wasReserved)
+	t.Epoch, t.metadata.isPinned = epoch, c.endChallenge(wasReserved)
 	return t
 }
 
@@ -50,7 +50,7 @@ type Copy struct{ InRedis }
 func (c *Copy) Locate() (wire.Place, error) { return leases.Locate(c.Lock) }
 
 // FirstMetadata returns the metadata with which t has begun, as Redis stores it.
-func (t *Term) FirstMetadata() string { return t.metadata.encode() }
+func (t *Term) FirstMetadata() string { return t.metadata.first.encode() }
 
 // Copy stores t in Redis with this metadata. It first ends a term that a crashed instance of this container has left there. If
 // IsContended is true of the error, Redis has another term.

@@ -39,7 +39,7 @@ func (j *Job) forget(ctx context.Context, isDeleted bool) error {
 			return err
 		}
 		c, err := j.ReadControl(ctx)
-		if err != nil && !candidate.IsForbidden(err) {
+		if err != nil && !candidate.IsNoPermission(err) {
 			return err
 		}
 		if r.IsEmpty() && c == (Control{}) {
@@ -77,7 +77,7 @@ func (j *Job) replaceKeys(ctx context.Context, t *candidate.Term, f Forgotten) e
 	keys := j.candidate.Keys
 	// Control is deleted last. If this call fails halfway, the next Forget finds Control and finishes the work.
 	for _, key := range []string{keys.ControlFence, keys.Control} {
-		if err := t.Lock.Store(ctx, key, "", time.Millisecond); err != nil && !candidate.IsForbidden(err) {
+		if err := t.Lock.Store(ctx, key, "", time.Millisecond); err != nil && !candidate.IsNoPermission(err) {
 			return err
 		}
 	}

@@ -124,7 +124,7 @@ func (t *Turn) try(ctx context.Context) (retry bool, err error) {
 	}
 	last, err := t.job.Read(ctx)
 	switch t.lastRun = last.BeginAt(t.tick, t.gate.settings.Identity, t.Epoch, time.Now()); {
-	case candidate.IsForbidden(err):
+	case candidate.IsNoPermission(err):
 		t.unrecorded = true // Only MinHold now keeps other processes from running this tick.
 		return false, nil
 	case err != nil:
@@ -153,7 +153,7 @@ func (t *Turn) isHolderRunning(ctx context.Context) bool {
 		return true
 	}
 	last, err := t.job.Read(ctx)
-	return candidate.IsForbidden(err) || t.isCoveredBy(last) || h.Held() && h.Epoch == last.Fence
+	return candidate.IsNoPermission(err) || t.isCoveredBy(last) || h.Held() && h.Epoch == last.Fence
 }
 
 // Finish records the result of the run, and lets the lease end when MinHold has passed. It does not wait for MinHold.

@@ -245,7 +245,7 @@ func Write(ctx context.Context, t *candidate.Term, key string, r LastRun) error 
 			ttl = max(Keep-r.CountedAgo-time.Since(begin), time.Millisecond)
 		}
 		err := t.Lock.Store(ctx, key, string(value), ttl)
-		if !errors.Is(err, redlock.ErrInconclusive) || candidate.IsForbidden(err) || time.Now().After(end) || !backoff.Sleep(ctx, backoff.Jittered(retryDelay)) {
+		if !errors.Is(err, redlock.ErrInconclusive) || candidate.IsNoPermission(err) || time.Now().After(end) || !backoff.Sleep(ctx, backoff.Jittered(retryDelay)) {
 			return err
 		}
 	}

@@ -82,7 +82,7 @@ func (request Request) Send(ctx context.Context, m *redlock.Manager, keys candid
 	if isChanged {
 		err = storeUnderLock(ctx, m, keys, apply)
 	}
-	if candidate.IsForbidden(err) {
+	if candidate.IsNoPermission(err) {
 		return fmt.Errorf("the Redis user needs ~%s* +set +incr +del +publish: %w", keys.ControlLock, err)
 	}
 	return err

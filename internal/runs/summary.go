@@ -47,7 +47,7 @@ func Observe(ctx context.Context, m *redlock.Manager, keys candidate.Keys, held 
 	if mayHavePreview := s.Record.IsEmpty() && held == 0; err == nil && (s.Record.IsScheduled() || mayHavePreview) {
 		s.Control, err = readControl(ctx, m, keys)
 	}
-	if candidate.IsForbidden(err) {
+	if candidate.IsNoPermission(err) {
 		err = nil
 	}
 	return s.At(time.Now()), held, err

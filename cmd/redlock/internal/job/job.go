@@ -27,7 +27,7 @@ func Is(last *runs.Summary, h candidate.Holder) bool {
 // the last one.
 func Runs(ctx context.Context, m *redlock.Manager, keys candidate.Keys, last *runs.Summary) ([]redlock.Term, error) {
 	terms, err := last.History(ctx, m, keys)
-	if err != nil && !candidate.IsForbidden(err) {
+	if err != nil && !candidate.IsNoPermission(err) {
 		return nil, err
 	}
 	all := append([]redlock.Term{}, terms...) // never null in JSON

@@ -56,7 +56,7 @@ func KindOf(ctx context.Context, m *redlock.Manager, keys candidate.Keys) (scan.
 }
 
 func unlessForbidden(err error) error {
-	if candidate.IsForbidden(err) {
+	if candidate.IsNoPermission(err) {
 		return nil
 	}
 	return err

@@ -139,7 +139,7 @@ func (s *survey) readRow(ctx context.Context, r *row, n scan.Name, kind scan.Kin
 			r.KubernetesLease = orlease.Read(ctx, s.cfg.Manager, n)
 		}
 		var err error
-		if r.stored, err = s.readHistory(ctx, n, r.Election); err == nil || candidate.IsForbidden(err) {
+		if r.stored, err = s.readHistory(ctx, n, r.Election); err == nil || candidate.IsNoPermission(err) {
 			r.historyOf = Term{Leader: r.Leader, Epoch: r.Epoch, since: r.Since}
 		}
 	}
