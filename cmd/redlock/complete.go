@@ -27,7 +27,7 @@ func (g *globals) complete(cmd *cobra.Command, args []string, wanted scan.Kind) 
 	if len(args) > 0 || g.prepare(cmd, nil) != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	g.redis.DropRepeated() // when it completes, cobra parses the flags twice
+	g.redis.DropRepeated() // During completion, cobra parses the flags twice.
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	c, err := g.open(ctx)
@@ -38,7 +38,7 @@ func (g *globals) complete(cmd *cobra.Command, args []string, wanted scan.Kind) 
 	found := make(map[scan.Name]scan.Kind)
 	add := func(n scan.Name, kind scan.Kind) { found[n] |= kind }
 	for _, n := range c.Nodes {
-		_ = scan.Find(ctx, n.Client, g.namespace, add) // some are better than none
+		_ = scan.Find(ctx, n.Client, g.namespace, add) // After an error, some names are better than none.
 	}
 	return namesOf(ctx, c.Manager, found, wanted), cobra.ShellCompDirectiveNoFileComp
 }
@@ -65,6 +65,6 @@ func namesOf(ctx context.Context, m *redlock.Manager, found map[scan.Name]scan.K
 // completeFlag sets the values with which the shell completes a flag.
 func completeFlag(cmd *cobra.Command, flag string, values ...string) {
 	if err := cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)); err != nil {
-		panic(err) // the flag does not exist
+		panic(err) // The flag does not exist.
 	}
 }

@@ -28,7 +28,7 @@ var (
 	falseSpace = regexp.MustCompile(`^[\w\s"'{-]*:?([^ \P{Zs}]|\p{Cf})`)
 )
 
-// readConfig sets the flags that have no value yet from the configuration file. known also has those of other commands.
+// readConfig sets the flags that have no value yet from the configuration file. known also has the flags of other commands.
 func readConfig(flags, known *pflag.FlagSet, file string) error {
 	text, err := textfile.Read(file)
 	if err != nil {
@@ -53,7 +53,7 @@ func readConfig(flags, known *pflag.FlagSet, file string) error {
 
 // parseConfig returns the values of a configuration file by their names.
 func parseConfig(text string) (settings map[string]json.RawMessage, err error) {
-	var tree yamltree.Node // in which an alias is still a pointer
+	var tree yamltree.Node // In this tree an alias is still a pointer, so checkExpansion can count without expanding.
 	if err := yamltree.Unmarshal([]byte(text), &tree); err != nil {
 		return nil, syntaxError(err)
 	}
@@ -74,7 +74,7 @@ func parseConfig(text string) (settings map[string]json.RawMessage, err error) {
 	return settings, nil
 }
 
-// syntaxError replaces an error of a YAML parser, which quotes the text.
+// syntaxError replaces an error of a YAML parser, because that error quotes the file, which may contain a password.
 func syntaxError(err error) error {
 	place := cmp.Or(lineOfError.FindString(err.Error()), "line 1: ")
 	if strings.Contains(err.Error(), "exceeded max depth") {
@@ -83,7 +83,7 @@ func syntaxError(err error) error {
 	return fmt.Errorf(`%sthe file is not a YAML object: write each setting once, as "name: value", without tabs`, place)
 }
 
-// checkPasting names what a copy from a web page or a chat has left in a file that cannot be read.
+// checkPasting looks in a file that cannot be parsed for what a copy from a web page or a chat leaves behind. The error names it.
 func checkPasting(text string) error {
 	for i, content := range strings.Split(text, "\n") {
 		if markdownFence.MatchString(content) {
@@ -114,11 +114,11 @@ func setFromFile(flags *pflag.FlagSet, f *pflag.Flag, value json.RawMessage) err
 			}
 		}
 		return nil
-	case bytes.ContainsAny(value[:1], "[{n"): // empty, an object, or null
+	case bytes.ContainsAny(value[:1], "[{n"): // The value is an empty list, an object, or null.
 		return textfile.Invalid(f.Name, "", f.Value.Type())
 	case json.Unmarshal(value, &text) == nil:
 		return set(flags, f, f.Name, text)
-	case strings.HasPrefix(f.Value.Type(), "string"): // the text would not be as it was written: no is false in YAML
+	case strings.HasPrefix(f.Value.Type(), "string"): // The flag would not get the text as written: YAML reads no as false.
 		return fmt.Errorf("the value of %s is a number or a boolean in YAML: write it in quotes", f.Name)
 	default:
 		return set(flags, f, f.Name, string(value))

@@ -99,7 +99,7 @@ func suspend(ctx context.Context, t target) (string, error) {
 
 func resume(ctx context.Context, t target) (string, error) {
 	wasSuspended := t.control.Suspension.IsOn
-	if !wasSuspended { // a suspension can always be ended, also if Redis has lost the last run
+	if !wasSuspended { // A suspension can always be ended, even if Redis has lost the last run.
 		if err := t.checkIsJob(ctx); err != nil {
 			return "", err
 		}

@@ -81,7 +81,7 @@ For OrLease it has "orLease", and "carriesLeader" if that is true.`,
 				return err
 			}
 			options.OrLease = areAllOrLease(cmd.Context(), c, g.namespace, args)
-			release := catchClosedPipes() // the trial has keys to remove
+			release := catchClosedPipes() // A closed pipe must not end the process before the trial has removed its keys.
 			report := doctor.Examine(cmd.Context(), c, options)
 			release()
 			if err := cmd.Context().Err(); err != nil {

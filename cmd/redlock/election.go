@@ -19,46 +19,54 @@ import (
 
 // electionStatus is the state of an election in Redis. Its JSON names are part of the command's interface.
 type electionStatus struct {
-	Namespace      string           `json:"namespace"`
-	Name           string           `json:"name"`
-	Identity       string           `json:"identity"`               // "" when nobody leads
-	Epoch          uint64           `json:"epoch"`                  // of the latest term; 0 without epochs
-	Since          *time.Time       `json:"since,omitempty"`        // by the leader's clock
-	Lease          seconds          `json:"leaseSeconds,omitempty"` // after a renewal
-	Left           seconds          `json:"leftSeconds,omitempty"`  // until the lease ends if it is not renewed
-	RenewalsMissed int              `json:"renewalsMissed"`         // estimated: see renewalsMissed
-	Advertised     string           `json:"advertised,omitempty"`   // by the leader
-	Nodes          []leaseOnNode    `json:"nodes,omitempty"`        // if there are several
-	LastRun        *runs.Summary    `json:"lastRun,omitempty"`      // of a job
-	Group          *scan.Members    `json:"group,omitempty"`        // of shards
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+
+	// Identity is the leader, or "" when nobody leads.
+	Identity string `json:"identity"`
+
+	// Epoch belongs to the latest term. It is 0 in an election without epochs.
+	Epoch uint64 `json:"epoch"`
+
+	Since          *time.Time       `json:"since,omitempty"`        // Since is when the term began, by the leader's clock.
+	Lease          seconds          `json:"leaseSeconds,omitempty"` // Lease is how long the lease lasts after a renewal.
+	Left           seconds          `json:"leftSeconds,omitempty"`  // The lease ends after Left if it is not renewed.
+	RenewalsMissed int              `json:"renewalsMissed"`         // The count is an estimate: see renewalsMissed.
+	Advertised     string           `json:"advertised,omitempty"`   // The leader publishes this text.
+	Nodes          []leaseOnNode    `json:"nodes,omitempty"`        // Nodes is empty if there is only one node.
+	LastRun        *runs.Summary    `json:"lastRun,omitempty"`      // Only a job has a last run.
+	Group          *scan.Members    `json:"group,omitempty"`        // Only a group of shards has members.
 	Shards         []electionStatus `json:"shards,omitempty"`
 
-	KubernetesLease orlease.Lease `json:"kubernetesLease,omitzero"` // With it, somebody may lead although Identity is "".
+	// If a KubernetesLease decides, somebody may lead although Identity is "".
+	KubernetesLease orlease.Lease `json:"kubernetesLease,omitzero"`
 
-	candidate.Rank // of the leader
+	candidate.Rank // The rank is the leader's.
 
-	isJob       bool // and no election: see job.Is
-	isForgotten bool // see job.IsForgotten
+	isJob       bool // The name is a job and not also an election: see job.Is.
+	isForgotten bool // Redis has only the keys that a forgotten job leaves: see job.IsForgotten.
 }
 
 // leaseOnNode is the state of the lease on one node.
 type leaseOnNode struct {
-	Node      string  `json:"node"`
-	State     string  `json:"state"` // see the constants
-	Identity  string  `json:"identity,omitempty"`
-	Epoch     uint64  `json:"epoch,omitempty"`
-	Left      seconds `json:"leftSeconds,omitempty"`
-	Error     string  `json:"error,omitempty"`
-	SilentFor seconds `json:"silentForSeconds,omitempty"` // see conn.NodeState
-	NoticedBy string  `json:"noticedBy,omitempty"`        // the first machine that noticed
+	Node     string  `json:"node"`
+	State    string  `json:"state"` // State is one of the constants below.
+	Identity string  `json:"identity,omitempty"`
+	Epoch    uint64  `json:"epoch,omitempty"`
+	Left     seconds `json:"leftSeconds,omitempty"`
+	Error    string  `json:"error,omitempty"`
+
+	// SilentFor and NoticedBy say how long ago the silence was first noticed, and by which machine: see conn.NodeState.
+	SilentFor seconds `json:"silentForSeconds,omitempty"`
+	NoticedBy string  `json:"noticedBy,omitempty"`
 }
 
 // The states of a lease on a node.
 const (
-	leaseHeld   = "held"   // by the leader
-	leaseOther  = "other"  // by a client without a majority
-	leaseAbsent = "absent" // the key does not exist
-	nodeSilent  = "silent" // the node does not answer
+	leaseHeld   = "held"   // The leader holds the lease.
+	leaseOther  = "other"  // A client without a majority holds the lease.
+	leaseAbsent = "absent" // The key does not exist.
+	nodeSilent  = "silent" // The node does not answer.
 )
 
 // seconds is a duration that is shown in seconds.
@@ -180,7 +188,7 @@ func (s *electionStatus) fill(h candidate.Holder) {
 // renewalPeriod estimates how often h renews the lease, if its durations have the default proportions. It is 0 for never.
 func (s electionStatus) renewalPeriod(h candidate.Holder) time.Duration {
 	switch {
-	case s.isJob && !s.LastRun.IsRunning: // the lease may outlast a run, for MinHold
+	case s.isJob && !s.LastRun.IsRunning: // The lease may outlast a run because of MinHold.
 		return 0
 	case s.isJob && !isRedlockRun(h):
 		return h.LeaseDuration() / 3

@@ -21,7 +21,7 @@ import (
 // nodeCounter is the counter of epochs on one node. Its JSON names are part of the command's interface.
 type nodeCounter struct {
 	Node  string  `json:"node"`
-	Epoch *uint64 `json:"epoch,omitempty"` // nil with an Error
+	Epoch *uint64 `json:"epoch,omitempty"` // Epoch is nil if Error is set.
 	Error string  `json:"error,omitempty"`
 }
 
@@ -65,7 +65,7 @@ is 69: repeat the command when the node is back. That is always safe.`,
 	return cmd
 }
 
-// raiseCounters returns an entry for each node, also with an error. A floor of 0 only reads.
+// raiseCounters returns an entry for each node, even if it returns an error. With a floor of 0 it only reads.
 func (g *globals) raiseCounters(ctx context.Context, nodes []conn.Node, keys candidate.Keys, floor uint64) ([]nodeCounter, error) {
 	counters, errs := make([]nodeCounter, len(nodes)), make([]error, len(nodes))
 	forbidden := make([]string, len(nodes))

@@ -53,11 +53,11 @@ func (e escaping) Write(text []byte) (int, error) {
 
 // writeYAML writes a JSON value as YAML, with escapes for all unprintable characters.
 func writeYAML(w io.Writer, object []byte) error {
-	text, err := yaml.JSONToYAML([]byte(escape(string(object), spellInYAML))) // its parser refuses some of them
+	text, err := yaml.JSONToYAML([]byte(escape(string(object), spellInYAML))) // The YAML parser refuses some unprintable characters.
 	if err != nil {
 		return err
 	}
-	var tree yamltree.Node // only this package lets the caller choose the quotes
+	var tree yamltree.Node // Only yamltree lets the caller choose the quotes.
 	if err := yamltree.Unmarshal(text, &tree); err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ This works for every kind of job. The exit code is 1 during a run or a lock dela
 election or an unknown name. The Redis user needs the same rights as a job in Go.`,
 		Example: `  redlock forget invoices -n billing`,
 		PreRun: func(cmd *cobra.Command, _ []string) {
-			if !cmd.Flags().Changed("log-level") { // taking the lease logs advice that is meant for candidates
+			if !cmd.Flags().Changed("log-level") { // Taking the lease logs advice that is meant for candidates.
 				g.level.Set(slog.LevelError)
 			}
 		},
@@ -59,7 +59,7 @@ func forget(ctx context.Context, t target) (string, error) {
 
 // explainBusyLease says why the lease of the job was refused, and what to do.
 func (t target) explainBusyLease(ctx context.Context) string {
-	if now := t; now.read(ctx) == nil { // a run may have begun since
+	if now := t; now.read(ctx) == nil { // A run may have begun since t was read.
 		t = now
 	}
 	switch kind, _ := job.KindOf(ctx, t.manager, t.keys); {

@@ -27,10 +27,10 @@ type globals struct {
 	logLevel  string
 	logFormat string
 
-	stderr   *watchedPipe // it hides passwords, which os.Stderr does not
-	prepared bool         // the command line is valid
+	stderr   *watchedPipe // stderr hides passwords, which os.Stderr does not.
+	prepared bool         // prepare has found the command line valid.
 	log      logr.Logger
-	level    slog.LevelVar // of log
+	level    slog.LevelVar // A subcommand can change the level after log is made.
 
 	// laterSignals delivers each SIGINT or SIGTERM after the first.
 	laterSignals <-chan os.Signal
@@ -74,10 +74,11 @@ func (g *globals) prepare(cmd *cobra.Command, args []string) error {
 	default:
 		return fmt.Errorf("--log-format is %q: it can be text or json", g.logFormat)
 	}
-	if unknown := unknownVariables(known); len(unknown) > 0 && !flags.Changed("once") && !flags.Changed("no-wait") { // cron would mail it
+	// A single run does not log unknown variables, because cron would mail the line.
+	if unknown := unknownVariables(known); len(unknown) > 0 && !flags.Changed("once") && !flags.Changed("no-wait") {
 		g.log.Info("Ignoring variables that are no settings", "variables", unknown)
 	}
-	if cmd.Name() != "run" { // which passes all signals on
+	if cmd.Name() != "run" { // run passes all signals on to its command.
 		endAtNextSignal(cmd.Context())
 	}
 	if cmd.Name() == cobra.ShellCompRequestCmd {

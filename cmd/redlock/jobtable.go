@@ -20,7 +20,7 @@ func writeJobs(w io.Writer, c columns, jobs []electionStatus) {
 		if !last.End.IsZero() {
 			took = seconds(last.End.Sub(last.Start)).String()
 		}
-		if result == string(runs.Running) { // the state says so
+		if result == string(runs.Running) { // The column STATE says so already.
 			result = "-"
 		}
 		fmt.Fprint(w, c.line(s.Namespace, s.Name, s.jobState(), describeTime(last.NextRun), describeTime(last.Start), cmp.Or(last.Identity, "-"), took, result))

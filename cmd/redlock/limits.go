@@ -10,11 +10,11 @@ import (
 
 // The limits are far above any real use. They turn a wrong file or a runaway script into a quick refusal.
 const (
-	maxValueSize = 16 << 10 // of a flag or a NAME
+	maxValueSize = 16 << 10 // A flag's value or a NAME may have this many bytes.
 	maxNames     = 10_000
 	maxSamples   = 1_000_000
 
-	// These count the configuration file with every alias replaced by its value.
+	// These limits apply to the configuration file with every alias replaced by its value.
 	maxConfigSize   = 1 << 20
 	maxConfigValues = 10_000
 	maxConfigDepth  = 16
@@ -22,7 +22,7 @@ const (
 
 var errTooDeep = fmt.Errorf("is nested more than %d levels deep: write one value, or one list of values", maxConfigDepth)
 
-// checkSizes refuses flags and names that are too long. The command of run is for the operating system to limit.
+// checkSizes refuses flags and names that are too long. It leaves the limits for the command of redlock run to the operating system.
 func checkSizes(cmd *cobra.Command, names []string) (err error) {
 	if cmd.Name() == "run" {
 		names = names[:min(1, len(names))]
@@ -50,7 +50,7 @@ func checkExpansion(document *yamltree.Node) error {
 		for i, n := range root.Content {
 			if root.Kind == yamltree.MappingNode && i%2 == 0 {
 				what = "a setting"
-				if settingName.MatchString(n.Value) { // otherwise it may be a password
+				if settingName.MatchString(n.Value) { // Any other text may be a password.
 					what = n.Value
 				}
 			}
@@ -72,7 +72,7 @@ func (e *expansion) add(n *yamltree.Node, depth int) error {
 	e.size += len(n.Value)
 	e.values++
 	switch {
-	case depth > maxConfigDepth: // also an alias within its own anchor
+	case depth > maxConfigDepth: // This case also catches an alias within its own anchor.
 		return errTooDeep
 	case e.size > maxConfigSize:
 		return fmt.Errorf("expands the file to more than %d MiB: use fewer aliases, or shorter values", maxConfigSize>>20)

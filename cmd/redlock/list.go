@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	maxReads    = 128 // at the same time
+	maxReads    = 128 // At most this many names are read at the same time.
 	maxScanTime = 10 * time.Second
 )
 
@@ -93,7 +93,7 @@ func (r *reader) inGroups(ctx context.Context, list []electionStatus, found map[
 func (s electionStatus) name() scan.Name { return scan.Name{Namespace: s.Namespace, Name: s.Name} }
 
 func (r *reader) describeElsewhere(ctx context.Context) string {
-	found, _, _ := r.find(ctx, scan.All, maxScanTime) // it is only a hint
+	found, _, _ := r.find(ctx, scan.All, maxScanTime) // The result is only a hint, so errors do not matter.
 	inUse := make(map[scan.Name]scan.Kind)
 	for n, kind := range found {
 		if namespace := (scan.Name{Namespace: n.Namespace}); inUse[namespace] == 0 && confirm(ctx, r.Manager, n, kind) != 0 {
@@ -103,7 +103,7 @@ func (r *reader) describeElsewhere(ctx context.Context) string {
 	return cmp.Or(scan.Elsewhere(inUse), "This Redis has no elections.")
 }
 
-// confirm returns what a name with these keys is, because a job that was forgotten still has some. If Redis does not tell, the keys do.
+// confirm asks Redis what kind a name is, because a forgotten job still has some keys. If Redis does not tell, confirm returns byKeys.
 func confirm(ctx context.Context, m *redlock.Manager, n scan.Name, byKeys scan.Kind) scan.Kind {
 	kind, err := job.KindOf(ctx, m, candidate.KeysOf(n.Namespace, n.Name))
 	if err != nil {

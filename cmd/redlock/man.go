@@ -15,7 +15,7 @@ func newManCommand() *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			root := cmd.Root()
-			root.DisableAutoGenTag = true // so that the pages do not change daily
+			root.DisableAutoGenTag = true // The date in that tag would change the pages daily.
 			if err := doc.GenManTree(root, &doc.GenManHeader{Title: "REDLOCK", Section: "1", Source: root.Version}, args[0]); err != nil {
 				return fmt.Errorf("the manual pages cannot be written: %w", err)
 			}

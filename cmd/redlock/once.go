@@ -70,7 +70,8 @@ func (r *runner) finishRun(leading context.Context, term *candidate.Term, began 
 
 // isComplete reports whether other machines can skip the command after this result. A command that was told to end may be incomplete.
 func isComplete(result watchdog.Result, toldToEnd bool) bool {
-	completed := result.Signal == 0 && result.Error == "" && result.Code != exitNotAcquired // EX_TEMPFAIL: another machine should try
+	// With exitNotAcquired, which is EX_TEMPFAIL, the command asks that another machine try.
+	completed := result.Signal == 0 && result.Error == "" && result.Code != exitNotAcquired
 	return completed && (result.Code == 0 || !toldToEnd)
 }
 

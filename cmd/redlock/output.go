@@ -30,7 +30,7 @@ func (o *output) validate() error {
 
 func (o *output) isTable() bool { return o.format == "table" || o.format == "wide" }
 
-// write writes v, or what table writes in columns that tabs separate.
+// write writes v as JSON or YAML. For the other formats it calls table, which writes columns that tabs separate.
 func (o *output) write(w io.Writer, v any, table func(w io.Writer, wide bool)) error {
 	switch o.format {
 	case "json":

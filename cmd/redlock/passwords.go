@@ -68,7 +68,7 @@ func dropCompletionErrors(cmd *cobra.Command) {
 	cmd.Run = func(cmd *cobra.Command, args []string) {
 		stderr := os.Stderr
 		defer func() { os.Stderr = stderr }()
-		os.Stderr = nil // a write to it fails
+		os.Stderr = nil // A write to a nil file fails, and prints nothing.
 		complete(cmd, args)
 	}
 }
@@ -86,7 +86,7 @@ func passwordsIn(text string) (found []password) {
 		}
 		if _, secret, _ := strings.Cut(credentials, ":"); secret != "" {
 			found = append(found, password{"", secret, "@"})
-		} else if isURL && credentials != "" { // a password without its colon
+		} else if isURL && credentials != "" { // The URL may have a password without its colon.
 			found = append(found, password{"/", credentials, "@"})
 		}
 	}
@@ -108,7 +108,7 @@ func newHider(texts []string) *strings.Replacer {
 			}
 		}
 	}
-	longestFirst := func(a, b string) int { return cmp.Compare(len(b), len(a)) } // one password may begin with another
+	longestFirst := func(a, b string) int { return cmp.Compare(len(b), len(a)) } // One password may begin with another.
 	var pairs []string
 	for _, old := range slices.SortedFunc(maps.Keys(replacements), longestFirst) {
 		pairs = append(pairs, old, replacements[old])
@@ -119,7 +119,7 @@ func newHider(texts []string) *strings.Replacer {
 // spellings returns the forms that a text takes in an error, a log or a table.
 func spellings(text string) []string {
 	inQuotes := func(quoted string) string { return quoted[1 : len(quoted)-1] }
-	asJSON, _ := json.Marshal(text) // it accepts every string
+	asJSON, _ := json.Marshal(text) // Marshal accepts every string.
 	all := []string{
 		text, oneLine(text), strings.TrimSuffix(line(text), "\n"),
 		inQuotes(strconv.Quote(text)), inQuotes(strconv.QuoteToASCII(text)), inQuotes(string(asJSON)),

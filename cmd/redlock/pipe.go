@@ -42,7 +42,7 @@ func (p *watchedPipe) Write(text []byte) (int, error) {
 
 // whileOpen runs a service that holds a lease, and stops it in order where SIGPIPE would have ended it at once.
 func (p *watchedPipe) whileOpen(ctx context.Context, serve func(context.Context) error) error {
-	catchClosedPipes() // to the end of the process: its last message must not change the exit code
+	catchClosedPipes() // This lasts until the process ends, because its last message must not change the exit code.
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(p.closed, func() { cancel(errPipeClosed) })()

@@ -96,7 +96,7 @@ func execute(ctx context.Context, laterSignals <-chan os.Signal, args []string, 
 	if err == nil {
 		return exitOK
 	}
-	if !g.prepared { // cobra has refused the flags or the arguments
+	if !g.prepared { // Either cobra or prepare has refused the flags or the arguments.
 		err = usageError(fmt.Errorf("%w (see %s --help)", err, cmd.CommandPath()))
 	}
 	if signalled := context.Cause(ctx); isStatus(signalled) && !isStatus(err) {

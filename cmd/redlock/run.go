@@ -132,14 +132,14 @@ func newRunCommand(g *globals) *cobra.Command {
 			if o.noWait && !o.once {
 				o.once = true
 				if !cmd.Flags().Changed("within") {
-					o.within = 0 // a single run, not a job that several machines start
+					o.within = 0 // --no-wait alone means a single run, not a job that several machines start.
 				}
 			}
-			if o.once && !cmd.Flags().Changed("log-level") { // cron sends all output by mail
+			if o.once && !cmd.Flags().Changed("log-level") { // cron sends all output by mail.
 				g.level.Set(slog.LevelError)
 			}
 			serve := func(ctx context.Context) error { return run(ctx, g, o, args[0], args[1:]) }
-			if o.once { // a job ends by itself, and matters more than its log
+			if o.once { // A job ends by itself, and matters more than its log.
 				catchClosedPipes()
 				return serve(cmd.Context())
 			}

@@ -28,7 +28,8 @@ func settingsOf(commands ...*cobra.Command) *pflag.FlagSet {
 func readVariables(flags *pflag.FlagSet) (err error) {
 	flags.VisitAll(func(f *pflag.Flag) {
 		variable := textfile.Variable(f.Name)
-		inherited := f.Name == "identity" && os.Getenv("REDLOCK_EPOCH") != "" // from an outer redlock run
+		// An outer redlock run sets REDLOCK_IDENTITY for its command, and this process must not take that identity.
+		inherited := f.Name == "identity" && os.Getenv("REDLOCK_EPOCH") != ""
 		if value := os.Getenv(variable); !f.Changed && value != "" && err == nil && !inherited {
 			err = set(flags, f, variable, value)
 		}
@@ -53,10 +54,10 @@ func unknownVariables(known *pflag.FlagSet) (unknown []string) {
 
 // set sets a flag to the value of a variable or of the file.
 func set(flags *pflag.FlagSet, f *pflag.Flag, source, value string) error {
-	if !slices.Contains([]string{"namespace", "advertise"}, f.Name) { // their bytes count
+	if !slices.Contains([]string{"namespace", "advertise"}, f.Name) { // In these two values every byte counts.
 		value = textfile.Trim(value)
 	}
-	if flags.Set(f.Name, value) != nil { // its error may contain a password
+	if flags.Set(f.Name, value) != nil { // The error of Set may contain a password.
 		return textfile.Invalid(source, value, f.Value.Type())
 	}
 	return nil

@@ -88,7 +88,7 @@ func newSidecarCommand(g *globals) *cobra.Command {
 			if e.HealthCheck, err = healthCheck(healthURL); err != nil {
 				return err
 			}
-			c, err := g.redis.OpenWithoutPing(g.log) // until Redis can be reached, the sidecar reports that nobody leads
+			c, err := g.redis.OpenWithoutPing(g.log) // Until Redis can be reached, the sidecar reports that nobody leads.
 			if err != nil {
 				return usageError(err)
 			}
@@ -112,7 +112,7 @@ func newSidecarCommand(g *globals) *cobra.Command {
 			}
 			g.log.Info("Serving", "address", l.Addr().String(), "identity", e.Identity)
 			ctx, stop := cmd.Context(), func() {}
-			if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
+			if !signal.Ignored(syscall.SIGHUP) { // Under nohup, SIGHUP must stay ignored.
 				ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
 				endAtNextSignal(ctx)
 			}

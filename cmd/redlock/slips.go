@@ -48,7 +48,7 @@ func (g *globals) candidateKeys(name string) (candidate.Keys, error) {
 	before, after, cut := strings.Cut(name, "/")
 	switch {
 	case !cut || before == "" || g.namespace != "" && g.namespace != before:
-	case len(passwordsIn(name)) > 0: // the parts of a password could not be hidden
+	case len(passwordsIn(name)) > 0: // The other warning would cut the password into parts that cannot be hidden.
 		g.warn("NAME seems to contain a password, and is stored in Redis: the address of Redis belongs in REDLOCK_REDIS")
 	default:
 		g.warn(fmt.Sprintf("%q is another election than %q with -n %q: write it alike on all machines", name, after, before))

@@ -120,7 +120,7 @@ func (r *reader) showOne(cmd *cobra.Command, o output, n scan.Name) error {
 		case s.Group != nil:
 			writeGroup(w, columns{wide: wide}, s)
 			r.writeSilentNodes(w)
-		case s.isJob && !s.LastRun.IsRunning: // no node should have its lease
+		case s.isJob && !s.LastRun.IsRunning: // No node should have the lease of an idle job.
 			r.writeSilentNodes(w)
 		default:
 			writeNodes(w, s.Nodes)

@@ -73,7 +73,7 @@ The Redis user must be allowed to write the lease.`,
 			}
 			vacancy := successorWait
 			if to != "" {
-				vacancy += time.Duration(leader.Lease) * 2 / 3 // the reservation, and the next attempt of others
+				vacancy += time.Duration(leader.Lease) * 2 / 3 // The wait covers the reservation, and the next attempt of the others.
 			}
 			switch err := election.RequestHandover(cmd.Context(), r.Manager, g.namespace, args[0], to); {
 			case errors.Is(err, redlock.ErrBareLease):

@@ -69,7 +69,7 @@ func (n leaseOnNode) String() string {
 	return text + ": " + n.Error
 }
 
-// columns says which optional ones a table has.
+// columns says which optional columns a table has.
 type columns struct{ namespace, wide bool }
 
 func (c columns) line(namespace string, cells ...any) string {
@@ -82,7 +82,7 @@ func (c columns) line(namespace string, cells ...any) string {
 func writeElections(w io.Writer, c columns, list ...electionStatus) {
 	hasRanks := slices.ContainsFunc(list, func(s electionStatus) bool { return needsColumn(s.Rank, c.wide) })
 	write := func(namespace string, cells ...any) {
-		const firstWide, rank = 6, 8 // positions of columns
+		const firstWide, rank = 6, 8 // These are the positions of the columns LEASE and RANK in cells.
 		if !hasRanks {
 			cells = cells[:rank]
 		}

@@ -18,16 +18,16 @@ type target struct {
 	keys            candidate.Keys
 	manager         *redlock.Manager
 
-	// Set by read.
+	// read sets the fields below.
 	holder  candidate.Holder
-	record  runs.LastRun // as it is stored
-	last    runs.LastRun // with the Preview
+	record  runs.LastRun // record is the last run as Redis stores it.
+	last    runs.LastRun // last is record with the runs.Preview applied.
 	control runs.Control
 }
 
 func (t *target) read(ctx context.Context) error {
 	m := t.manager
-	t.holder, _ = candidate.Read(ctx, m, t.keys) // it only makes the answer more precise
+	t.holder, _ = candidate.Read(ctx, m, t.keys) // The holder only makes the answer more precise, so an error does not matter.
 	s, err := runs.ReadState(ctx, m, t.keys)
 	t.record, t.last, t.control = s.Record, s.Shown(), s.Requests()
 	if candidate.IsNoPermission(err) {
@@ -49,7 +49,7 @@ func (t target) checkIsJob(ctx context.Context) error {
 	if !t.last.IsEmpty() {
 		return nil
 	}
-	kind, _ := job.KindOf(ctx, t.manager, t.keys) // without it, the name is refused as unknown
+	kind, _ := job.KindOf(ctx, t.manager, t.keys) // After an error, the name is refused as unknown.
 	if kind&scan.Election != 0 {
 		return fmt.Errorf("%s is an election, and no job: redlock step-down ends the term of its leader", t.name)
 	}

@@ -27,7 +27,7 @@ web sites cannot read the page. It has no login: use a proxy with one to show it
 		Example: `  redlock ui -n prod
   redlock ui -n prod billing nightly --listen 127.0.0.1:9000`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := g.redis.OpenWithoutPing(g.log) // the page says which nodes do not answer
+			c, err := g.redis.OpenWithoutPing(g.log) // The page says which nodes do not answer.
 			if err != nil {
 				return usageError(err)
 			}

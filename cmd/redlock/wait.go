@@ -54,7 +54,8 @@ func (r *runner) onLeader(l election.Leader) {
 	case r.noWait:
 		r.giveUp(fmt.Errorf("%s leads %s, and --no-wait was given", l.Identity, r.lease), exitNotAcquired)
 	default:
-		ofEarlierTick := r.started.Time().Sub(l.Since) > cmp.Or(r.within, defaultWithin)+time.Second // Since has whole seconds
+		// The extra second allows for Since, which has only whole seconds.
+		ofEarlierTick := r.started.Time().Sub(l.Since) > cmp.Or(r.within, defaultWithin)+time.Second
 		r.logWait(fmt.Sprintf("waiting for %s, which has run %s since %s; see --wait",
 			l.Identity, r.lease, l.Since.Format(time.DateTime)), ofEarlierTick)
 	}

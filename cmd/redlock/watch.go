@@ -47,7 +47,8 @@ redlock status.`,
 			if err := refuseOtherType(cmd.Context(), c.Manager, keys); err != nil {
 				return err
 			}
-			if kind, err := job.KindOf(cmd.Context(), c.Manager, keys); err == nil && kind == 0 { // it may yet begin
+			// An unknown name gives only a note, because the election or job may still begin.
+			if kind, err := job.KindOf(cmd.Context(), c.Manager, keys); err == nil && kind == 0 {
 				fmt.Fprint(cmd.ErrOrStderr(), unknownNameLine(g.namespace, args[0]))
 			}
 			w := watcher{manager: c.Manager, keys: keys, name: scan.Name{Namespace: g.namespace, Name: args[0]}}
@@ -62,17 +63,18 @@ redlock status.`,
 // change is one line of output.
 type change struct {
 	Time     time.Time  `json:"time"`
-	Identity string     `json:"identity"` // "" when nobody leads, or no run is in progress
+	Identity string     `json:"identity"` // Identity is "" when nobody leads, or no run is in progress.
 	Epoch    uint64     `json:"epoch,omitempty"`
 	Since    *time.Time `json:"since,omitempty"`
 
-	Advertised string            `json:"advertised,omitempty"` // by the leader
-	Reason     redlock.EndReason `json:"reason,omitempty"`     // why the term or run of the last line has ended
-	LastRun    *runs.Summary     `json:"lastRun,omitempty"`    // of a job
+	Advertised string            `json:"advertised,omitempty"` // The leader publishes this text.
+	Reason     redlock.EndReason `json:"reason,omitempty"`     // Reason says why the term or run of the previous line has ended.
+	LastRun    *runs.Summary     `json:"lastRun,omitempty"`    // Only a job has a last run.
 
-	KubernetesLease orlease.Lease `json:"kubernetesLease,omitzero"` // With it, somebody may lead although Identity is "".
+	// If a KubernetesLease decides, somebody may lead although Identity is "".
+	KubernetesLease orlease.Lease `json:"kubernetesLease,omitzero"`
 
-	candidate.Rank // of the leader
+	candidate.Rank // The rank is the leader's.
 
 	isJob bool
 }

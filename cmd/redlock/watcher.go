@@ -13,7 +13,8 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// The longest times between two reads are those of election.Watch. That alone would miss short runs, and take every holder for a run.
+// maxHeldWait and maxVacantWait are the longest times between two reads, as in election.Watch. The watcher does not call
+// election.Watch, which would miss short runs and take every holder for a run.
 const maxHeldWait, maxVacantWait = time.Minute, time.Second
 
 // watcher finds the changes of an election or a job. It decides with each read which of them the name is.
@@ -21,13 +22,13 @@ type watcher struct {
 	manager *redlock.Manager
 	name    scan.Name
 	keys    candidate.Keys
-	shown   *observation // nil at first
+	shown   *observation // shown is nil until the first change is shown.
 }
 
 // observation is the result of one read.
 type observation struct {
-	holder candidate.Holder // of a job, only during a run
-	last   *runs.Summary    // nil for an election, and for a job that was forgotten
+	holder candidate.Holder // A job has a holder only during a run.
+	last   *runs.Summary    // last is nil for an election, and for a job that was forgotten.
 	isJob  bool
 }
 
@@ -45,7 +46,7 @@ func (w *watcher) follow(ctx context.Context, show func(change) error) (failure 
 			}
 			w.shown = &s
 		}
-		if s.isJob { // a run may begin and end while its lease stays, and nothing is published then
+		if s.isJob { // A run may begin and end while its lease stays. Redis publishes nothing then, so the watcher polls.
 			return candidate.Holder{}, err
 		}
 		return s.holder, err
@@ -68,7 +69,8 @@ func (w *watcher) read(ctx context.Context) (_ observation, isSettled bool, _ er
 	case !job.Is(last, h):
 		return observation{holder: h}, true, nil
 	case last.IsRunning:
-		return observation{holder: h, last: last, isJob: true}, h.Epoch == last.Fence, nil // otherwise it has begun between the two reads
+		// If the epochs differ, the run has begun between the two reads.
+		return observation{holder: h, last: last, isJob: true}, h.Epoch == last.Fence, nil
 	default:
 		return observation{last: last, isJob: true}, !isRedlockRun(h) || h.Epoch != last.Fence, nil
 	}
@@ -110,7 +112,7 @@ func (w *watcher) changeTo(ctx context.Context, s observation) change {
 
 // reasonFor returns why the term or run of ended is over, or "". last may be nil.
 func (w *watcher) reasonFor(ctx context.Context, ended candidate.Holder, last *runs.Summary) redlock.EndReason {
-	var terms []redlock.Term // the reason is optional, so errors do not matter
+	var terms []redlock.Term // The reason is optional, so errors do not matter.
 	if last != nil {
 		terms, _ = last.History(ctx, w.manager, w.keys)
 	} else {
@@ -121,7 +123,7 @@ func (w *watcher) reasonFor(ctx context.Context, ended candidate.Holder, last *r
 			return t.Reason
 		}
 	}
-	if last != nil && last.Fence == ended.Epoch { // the job keeps no history, or has yet to release its lease
+	if last != nil && last.Fence == ended.Epoch { // The job keeps no history, or has yet to release its lease.
 		return redlock.EndReason(last.LastOutcome())
 	}
 	return ""

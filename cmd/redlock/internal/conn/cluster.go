@@ -20,7 +20,7 @@ func (c *Connection) OpenAsCluster(ctx context.Context) (cluster *Connection, sc
 	}
 	config.Addresses = []string{scheme + address}
 	if config.Manager.AddressTTL > 0 {
-		config.Manager.AddressTTL, config.Manager.Volatile = 0, true // which it implies
+		config.Manager.AddressTTL, config.Manager.Volatile = 0, true // AddressTTL implies Volatile.
 	}
 	cluster = newConnection(c.Timeout)
 	if err = cluster.connect(config); err == nil {

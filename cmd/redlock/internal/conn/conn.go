@@ -24,15 +24,15 @@ type Node = connect.Node
 // Connection is a Manager and its nodes.
 type Connection struct {
 	*connect.Connection
-	Timeout time.Duration // of one command of the Manager
+	Timeout time.Duration // Timeout bounds one Redis command of the Manager.
 
-	config   connect.Config       // that it was opened with
-	answered []bool               // by node: in the last NodeStates
-	embedded *miniredis.Miniredis // nil without --embedded
+	config   connect.Config       // The Connection was opened with this config.
+	answered []bool               // answered says for each node whether it answered the last NodeStates.
+	embedded *miniredis.Miniredis // embedded is nil without --embedded.
 
-	ctx    context.Context // ends with Close
+	ctx    context.Context // Close cancels ctx.
 	cancel context.CancelFunc
-	group  sync.WaitGroup // what Close waits for
+	group  sync.WaitGroup // Close waits for these goroutines.
 }
 
 // Open connects to the nodes that the flags name. It returns ErrUnreachable if too few answer; any other error means that a flag is

@@ -17,7 +17,7 @@ import (
 // NodeState is the state of a node.
 type NodeState struct {
 	Node  string
-	Error error // nil if it answers
+	Error error // Error is nil if the node answers.
 
 	// SilentFor is the time since a redlock command first noticed that the node does not answer, and NoticedBy the machine
 	// of this command. Without a note on another node they are zero.
@@ -52,8 +52,8 @@ func (c *Connection) NodeStates(ctx context.Context) []NodeState {
 	for i, s := range states {
 		c.answered[i] = s.Error == nil
 	}
-	changed := !slices.Equal(before, c.answered) // always at first
-	notes := make([][]NodeState, len(c.Nodes))   // by the node that has them
+	changed := !slices.Equal(before, c.answered) // The first call always counts as a change.
+	notes := make([][]NodeState, len(c.Nodes))   // notes[i] has the notes that node i stores.
 	c.forEachNode(ctx, func(ctx context.Context, i int, n Node) {
 		if c.answered[i] {
 			notes[i] = exchangeNotes(ctx, n, states, changed)
@@ -101,7 +101,7 @@ func exchangeNotes(ctx context.Context, n Node, states []NodeState, forget bool)
 		}
 		left, err := n.Client.PTTL(ctx, key).Result()
 		if by, failed := n.Client.Get(ctx, key).Result(); err == nil && failed == nil && left > 0 {
-			known[i].SilentFor, known[i].NoticedBy = max(noteLife-left, 1), by // not 0: it is known
+			known[i].SilentFor, known[i].NoticedBy = max(noteLife-left, 1), by // A SilentFor of 0 would mean that there is no note.
 		}
 	}
 	return known

@@ -14,7 +14,8 @@ func (c *Connection) Ping(ctx context.Context) error {
 	answers := make(chan error, len(c.Nodes))
 	for _, n := range c.Nodes {
 		c.group.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, c.nodeTimeout()+3*slowAnswer) // to HELLO, INFO and PING
+			// A new connection needs three answers: to HELLO, INFO and PING.
+			ctx, cancel := context.WithTimeout(ctx, c.nodeTimeout()+3*slowAnswer)
 			defer cancel()
 			err := n.Client.Ping(ctx).Err()
 			if err != nil {

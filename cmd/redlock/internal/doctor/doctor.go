@@ -18,10 +18,10 @@ import (
 type Report struct {
 	Servers  []Server `json:"servers"`
 	Setup    Setup    `json:"setup"`
-	Findings []string `json:"findings"` // what is wrong, and what to do about it
-	Notes    []string `json:"notes"`    // what could not be checked, and what only some programs need
+	Findings []string `json:"findings"` // Each finding says what is wrong, and what to do about it.
+	Notes    []string `json:"notes"`    // A note says what could not be checked, or what only some programs need.
 
-	Incomplete bool `json:"-"` // a note says what could not be checked
+	Incomplete bool `json:"-"` // At least one note says that something could not be checked.
 }
 
 // add appends the findings and the notes of a part of the checks.
@@ -33,11 +33,15 @@ func (r *Report) add(part Report) {
 
 // Server is one Redis server: a node, or a primary of a node that is a Cluster.
 type Server struct {
-	Name    string       `json:"name"`
-	Median  Milliseconds `json:"medianMilliseconds"` // of a round trip
+	Name string `json:"name"`
+
+	// Median, P99 and Slowest are times of a round trip.
+	Median  Milliseconds `json:"medianMilliseconds"`
 	P99     Milliseconds `json:"p99Milliseconds"`
 	Slowest Milliseconds `json:"slowestMilliseconds"`
-	Clock   Milliseconds `json:"clockMilliseconds"` // ahead of this machine's
+
+	// Clock is how far the server's clock is ahead of this machine's.
+	Clock Milliseconds `json:"clockMilliseconds"`
 }
 
 // Milliseconds is a duration that is shown in milliseconds.
@@ -52,9 +56,9 @@ func (m Milliseconds) String() string { return time.Duration(m).Round(10 * time.
 
 // Options say what Examine checks.
 type Options struct {
-	Keys       *candidate.Keys // of an election whose candidates have the same Redis user; may be nil
-	Samples    int             // of the latency
-	AddressTTL time.Duration   // of the candidates
+	Keys       *candidate.Keys // Keys names an election whose candidates have the same Redis user. It may be nil.
+	Samples    int             // The latency of each server is measured this many times.
+	AddressTTL time.Duration   // The candidates run with this AddressTTL.
 	OrLease    bool            // A Kubernetes Lease decides their election.
 }
 

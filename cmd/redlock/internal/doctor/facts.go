@@ -12,8 +12,8 @@ import (
 // facts are what the choice of settings needs to know of one primary.
 type facts struct {
 	replicas  int
-	keepsData bool // through a crash, and when it is full; false if that is unknown
-	lacksID   bool // false for a server that does not answer
+	keepsData bool // The server keeps its data through a crash, and when it is full. If that is unknown, keepsData is false.
+	lacksID   bool // INFO does not identify the server. For a server that does not answer, lacksID is false.
 	inCluster bool
 	evicts    bool
 
@@ -34,7 +34,7 @@ func askFacts(ctx context.Context, client *redis.Client) facts {
 		evicts:    infoErr == nil && info["maxmemory"] != "0" && strings.Contains(info["maxmemory_policy"], "-"), // Only noeviction has no dash.
 		infoErr:   infoErr,
 		configErr: configErr,
-		waitErr:   client.Do(ctx, "WAIT", 1, 1).Err(), // for 1ms
+		waitErr:   client.Do(ctx, "WAIT", 1, 1).Err(), // WAIT blocks for 1ms at most.
 	}
 }
 

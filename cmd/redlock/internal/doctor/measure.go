@@ -11,7 +11,7 @@ import (
 
 // measure asks a server for its time repeatedly. It returns false if the server does not answer.
 func measure(ctx context.Context, name string, client redis.Cmdable, samples int) (s Server, ok bool) {
-	if client.Ping(ctx).Err() != nil { // the first one connects
+	if client.Ping(ctx).Err() != nil { // The first command opens the connection, so it is not measured.
 		return s, false
 	}
 	trips := make([]time.Duration, samples)
@@ -20,13 +20,13 @@ func measure(ctx context.Context, name string, client redis.Cmdable, samples int
 		asked := time.Now()
 		now, err := client.Time(ctx).Result()
 		trip := time.Since(asked)
-		if err != nil { // the user may have no right to TIME
+		if err != nil { // The Redis user may lack the right to TIME.
 			asked = time.Now()
 			if client.Ping(ctx).Err() != nil {
 				return s, false
 			}
 			trip = time.Since(asked)
-		} else if fastest < 0 || trip < fastest { // the most precise one
+		} else if fastest < 0 || trip < fastest { // The fastest trip gives the most precise reading of the clock.
 			fastest = trip
 			s.Clock = Milliseconds(now.Sub(asked.Add(trip / 2)))
 		}

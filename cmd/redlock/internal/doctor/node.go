@@ -17,11 +17,11 @@ const minTrialTimeout = 5 * time.Second
 // nodeCheck examines one node. It reports only what Redis refuses: the verdict of the Manager names a node that is silent.
 type nodeCheck struct {
 	conn.Node
-	timeout time.Duration // of the candidates
+	timeout time.Duration // The candidates give each command this much time.
 
 	report  Report
 	servers []facts
-	led     bool // the trial term has succeeded
+	led     bool // The trial term has succeeded.
 }
 
 func (n *nodeCheck) run(ctx context.Context, o Options, trial trialKeys) {
@@ -70,10 +70,10 @@ func (n *nodeCheck) noteNoID(server string, f facts) {
 	n.report.Notes = append(n.report.Notes, forDelay+": "+server+": candidates cannot tell which server answers: "+cause)
 }
 
-// tryTimeInScript notes if shards cannot work. The key only leads the script to a server.
+// tryTimeInScript adds a note if scripts cannot call TIME, which shards need. The key only routes the script to a server.
 func (n *nodeCheck) tryTimeInScript(ctx context.Context, key string) {
 	if n.Client.Eval(ctx, "return 1", []string{key}).Err() != nil {
-		return // other checks report that
+		return // Other checks report a server that runs no scripts.
 	}
 	err := n.Client.Eval(ctx, "return redis.call('TIME')", []string{key}).Err()
 	switch {

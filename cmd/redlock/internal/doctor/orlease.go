@@ -35,7 +35,7 @@ func inspectForOrLease(ctx context.Context, c *conn.Connection, o Options) (redl
 	return redlock.Verdict{Faults: v.Faults}, err
 }
 
-// setupForOrLease takes a report that is complete but for this.
+// setupForOrLease says whether this Redis can carry a leader with OrLease. r must have all its findings and notes.
 func setupForOrLease(r Report, servers []facts) Setup {
 	const carry = " carry a leader through an outage of the API server"
 	s := Setup{Kind: r.Setup.Kind, OrLease: true}

@@ -11,7 +11,7 @@ import (
 // isRefusal reports whether err is an answer of Redis, and not a failure of the connection.
 func isRefusal(err error) bool { return errors.As(err, new(redis.Error)) }
 
-// lacksRight reports whether a rule of the ACL would end a refusal.
+// lacksRight reports whether Redis has refused because the ACL does not give the user a right.
 func lacksRight(err error) bool { return redis.HasErrorPrefix(err, "NOPERM") }
 
 // lacksCommand reports whether the server refuses a command to every user. Services say that in many ways, but all with the code

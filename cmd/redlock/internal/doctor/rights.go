@@ -37,13 +37,13 @@ func (n *nodeCheck) inferFromRights(ctx context.Context, keys candidate.Keys) {
 	}
 }
 
-// forbidden returns the commands that the user may not send; none if the server cannot tell.
+// forbidden returns the commands that the user may not send. It returns none if the server cannot tell.
 func (n *nodeCheck) forbidden(ctx context.Context, commands [][]string) (forbidden [][]string) {
 	args := make([]wire.Arg, len(commands))
 	for i, command := range commands {
 		text, err := json.Marshal(command)
 		if err != nil {
-			panic(err) // strings
+			panic(err) // Marshal accepts every list of strings.
 		}
 		args[i] = text
 	}

@@ -25,9 +25,9 @@ const (
 // Setup is the kind of a Redis, and the settings that suit it.
 type Setup struct {
 	Kind   Kind   `json:"kind"`
-	Flags  string `json:"flags"`            // the line to copy; empty if it needs none
-	Advice string `json:"advice,omitempty"` // when other flags are right
-	Risk   string `json:"risk,omitempty"`   // what can still give two leaders with these flags
+	Flags  string `json:"flags"`            // Flags is the line to copy. It is empty if candidates need no flags.
+	Advice string `json:"advice,omitempty"` // Advice says when other flags are right.
+	Risk   string `json:"risk,omitempty"`   // Risk says what can still give two leaders with these flags.
 
 	OrLease       bool `json:"orLease,omitempty"`       // A Kubernetes Lease decides who leads.
 	CarriesLeader bool `json:"carriesLeader,omitempty"` // Such a leader can outlive an outage of the API server.
@@ -46,7 +46,8 @@ const exampleAddressTTL = 30 * time.Second
 // kindOf returns what the clients tell of the set-up. They do not know of replicas.
 func kindOf(nodes []conn.Node) Kind {
 	for _, n := range nodes {
-		if c, ok := n.Client.(*redis.Client); !ok || c.Options().Addr == "FailoverClient" { // as go-redis calls a client of Sentinel
+		// go-redis gives a client of Sentinel the address "FailoverClient".
+		if c, ok := n.Client.(*redis.Client); !ok || c.Options().Addr == "FailoverClient" {
 			return sentinelOrCluster
 		}
 	}
@@ -73,7 +74,7 @@ func findSetup(kind Kind, servers []facts, addressTTL time.Duration) Setup {
 // setupWithFixedServers is for Sentinel or a Cluster. It offers --replica-acks only where WAIT has not been refused.
 func setupWithFixedServers(servers []facts) Setup {
 	if len(servers) == 0 {
-		servers = []facts{{}} // a Cluster that does not answer
+		servers = []facts{{}} // A Cluster that does not answer has no known primaries.
 	}
 	fewest, most := servers[0].replicas, 0
 	var waitErr error

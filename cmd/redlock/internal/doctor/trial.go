@@ -19,18 +19,18 @@ const trialTTL = time.Minute
 
 // trialKeys are the keys of an election that nobody else takes part in.
 type trialKeys struct {
-	prefix                 string // of the keys of all trials
+	prefix                 string // The keys of all trials begin with prefix.
 	lease, counter, value  string
 	record, timer, history string
 }
 
-// newTrialKeys returns keys in one slot of a Cluster: that of the election, unless it is nil.
+// newTrialKeys returns keys that share one slot of a Cluster. If election is not nil, they share its slot.
 func newTrialKeys(election *candidate.Keys) trialKeys {
 	prefix, id := "redlock:doctor:", "{"+rand.Text()+"}"
 	if election != nil {
 		prefix, id = strings.TrimSuffix(election.Lease, "lease")+"doctor:", rand.Text()
 	}
-	name := prefix + id // without ":lease", so that status does not list it
+	name := prefix + id // The name does not end in ":lease", so redlock status does not list it.
 	k := trialKeys{prefix: prefix, lease: name, counter: name + ":counter", value: name + ":value"}
 	k.record, k.timer, k.history = wire.DelayKeys(k.lease)
 	return k
@@ -47,7 +47,7 @@ func (n *nodeCheck) tryTerm(ctx context.Context, keys trialKeys) {
 	// With Volatile, AddressTTL or ReplicaAcks, the first term on new keys may have to wait.
 	m, err := redlock.NewSingle(n.Client, redlock.Config{Expiry: trialTTL, OperationTimeout: n.trialTimeout()})
 	if err == nil {
-		defer m.Close() // before the keys are removed: it waits for commands that are under way
+		defer m.Close() // Close waits for commands that are under way, so it must run before removeKeys.
 		err = n.lead(ctx, m, keys)
 	}
 	if err != nil {
@@ -90,13 +90,14 @@ func (n *nodeCheck) removeKeys(ctx context.Context, keys trialKeys) {
 
 // tryLease tries a lease with the settings of the candidates, on all nodes together.
 func (r *Report) tryLease(ctx context.Context, c *conn.Connection, key string) {
-	lock := c.Manager.NewLock(key) // a plain SET: Redis 6 exempts scripts from min-replicas-to-write
+	lock := c.Manager.NewLock(key) // This lock uses a plain SET, because Redis 6 exempts scripts from min-replicas-to-write.
 	if err := lock.TryLock(ctx); err != nil {
 		r.Findings = append(r.Findings, "a trial lease failed: "+flagNames.Replace(err.Error()))
 		return
 	}
-	_ = lock.Unlock(ctx) // it fails for a node that is merely slower than the majority, and does not wait for that one
+	// Unlock fails for a node that is merely slower than the majority, and does not wait for that node.
+	_ = lock.Unlock(ctx)
 	for _, n := range c.Nodes {
-		_ = n.Client.Del(ctx, key).Err() // the key also expires
+		_ = n.Client.Del(ctx, key).Err() // If Del fails, the key expires.
 	}
 }

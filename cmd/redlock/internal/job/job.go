@@ -30,7 +30,7 @@ func Runs(ctx context.Context, m *redlock.Manager, keys candidate.Keys, last *ru
 	if err != nil && !candidate.IsNoPermission(err) {
 		return nil, err
 	}
-	all := append([]redlock.Term{}, terms...) // never null in JSON
+	all := append([]redlock.Term{}, terms...) // An empty list must not be null in JSON.
 	isRecorded := len(all) > 0 && all[len(all)-1].Epoch >= last.Fence
 	if isRecorded || last.Start.IsZero() {
 		return all, nil

@@ -16,11 +16,11 @@ type Members struct {
 	Members []Member `json:"members"`
 }
 
-// Member is a part of the entry of package shards.
+// Member has some fields of the entry that package shards stores for a member.
 type Member struct {
 	Identity string `json:"identity"`
 	Shards   int    `json:"shards"`
-	Leads    string `json:"leads,omitempty"` // such as 0-3,7
+	Leads    string `json:"leads,omitempty"` // Leads lists shards, as in "0-3,7".
 	Leaving  bool   `json:"leaving,omitempty"`
 	Waiting  bool   `json:"waiting,omitempty"`
 }

@@ -17,7 +17,7 @@ import (
 // All stands for all namespaces. None can have this name.
 const All = "/"
 
-// Name is that of an election, a job, or a group of shards.
+// Name identifies an election, a job, or a group of shards.
 type Name struct{ Namespace, Name string }
 
 // Shard returns the group to which n would belong as a shard, and its number, or n and -1.
@@ -40,10 +40,10 @@ func Compare(a, b Name) int {
 type Kind uint8
 
 const (
-	Election Kind = 1 << iota // it has a leader, or has had one with an epoch
+	Election Kind = 1 << iota // The name has a leader, or has had one with an epoch.
 	Job
 	Group
-	Control // of a job, which has no other key if it is new and waits for a lock delay
+	Control // A new job that waits for a lock delay has only this key.
 )
 
 var kinds = map[string]Kind{"lease": Election, "epoch": Election, "last-run": Job, "members": Group, "control": Control}
@@ -82,7 +82,7 @@ func escape(s string) string {
 	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`, `]`, `\]`).Replace(s)
 }
 
-// Elsewhere is the hint for an empty namespace, given what all have. It is "" if they have nothing.
+// Elsewhere returns the hint for an empty namespace. found has the names of all namespaces. If found is empty, the hint is "".
 func Elsewhere(found map[Name]Kind) string {
 	namespaces := make(map[string]bool)
 	for n := range found {

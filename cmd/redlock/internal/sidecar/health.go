@@ -8,8 +8,8 @@ import (
 
 const failureThreshold = 3
 
-// checkHealth fails while the program does not read the events, once it has. A leader reaches the failureThreshold when the
-// program has stayed away for the RenewDeadline.
+// checkHealth fails while the program does not read the events, if it has read them before or RequireReader is set. A leader reaches
+// the failureThreshold when the program has stayed away for the RenewDeadline.
 func (s *Sidecar) checkHealth(ctx context.Context) error {
 	e := s.cfg.Election
 	grace := time.Duration(0)

@@ -14,11 +14,11 @@ import (
 type role int
 
 const (
-	remote   role = iota // on another machine
-	observer             // asks for ?reader=observer
-	tool                 // does not say, and uses a tool that people run by hand; a shell script does that too
-	library              // does not say, and uses anything else
-	program              // asks for ?reader=program
+	remote   role = iota // The reader is on another machine.
+	observer             // The reader asks for ?reader=observer.
+	tool                 // The reader names no role, and uses one of toolAgents, as a person or a shell script does.
+	library              // The reader names no role, and uses any other client.
+	program              // The reader asks for ?reader=program.
 )
 
 // mayWork reports whether the release of the lease waits for such a reader. In doubt it does: two must never work at once.
@@ -49,9 +49,9 @@ func roleOf(r *http.Request) (role, error) {
 // attendance knows whether the program is among the readers, and since when it is not. board.mu guards it.
 type attendance struct {
 	readers  map[role]int
-	hasSaid  bool      // a reader has said that it is the program, so no other is
-	isScript bool      // the program is known to read the events, and may use a tool for it
-	left     time.Time // when the program has left; zero if it never has
+	hasSaid  bool      // A reader has said that it is the program, so readers that name no role are not the program.
+	isScript bool      // The program is known to read the events, and may use a tool to do so.
+	left     time.Time // The program last left at this time. The time is zero if it has never left.
 }
 
 // isProgram reports whether a reader with this role is taken for the program.

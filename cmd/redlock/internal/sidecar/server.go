@@ -19,7 +19,7 @@ func (s *Sidecar) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", s.serveStatus)
 	mux.HandleFunc("GET /leader", s.serveLeader)
-	mux.HandleFunc("OPTIONS /leader", s.serveLeader) // HAProxy asks that way
+	mux.HandleFunc("OPTIONS /leader", s.serveLeader) // HAProxy checks with OPTIONS.
 	mux.HandleFunc("GET /events", s.serveEvents)
 	mux.Handle("POST /done", fromThisPod(s.serveDone))
 	mux.Handle("POST /step-down", fromThisPod(s.serveStepDown))
@@ -61,7 +61,7 @@ func respond(w http.ResponseWriter, code int, st Status) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(st) // it only fails if the client is gone
+	_ = json.NewEncoder(w).Encode(st) // Encode fails only if the client is gone.
 }
 
 func (s *Sidecar) serveEvents(w http.ResponseWriter, r *http.Request) {
@@ -81,7 +81,7 @@ func (s *Sidecar) serveEvents(w http.ResponseWriter, r *http.Request) {
 			"the program should read /events?reader=program")
 	}
 	events := web.NewEvents(w)
-	// Twice per RetryPeriod, because one is skipped if a renewal is late.
+	// The ticker fires twice per RetryPeriod, because a keep-alive is skipped if a renewal is late.
 	alive := time.NewTicker(max(s.cfg.Election.RetryPeriod/2, time.Millisecond))
 	defer alive.Stop()
 	for sent := false; ; {
@@ -126,12 +126,12 @@ func (s *Sidecar) serveDone(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	switch {
-	case t == nil: // that term is over
+	case t == nil: // The term is over, or has never begun.
 	case s.status().State == Leading:
 		http.Error(w, "this candidate leads, and has not been told to stop: POST /step-down first", http.StatusConflict)
 		return
 	default:
-		if given != "" { // a person would hardly type it
+		if given != "" { // A person would hardly type the epoch, so the request comes from the program.
 			s.board.recordDone()
 		}
 		t.done()
@@ -147,7 +147,7 @@ func (s *Sidecar) serveStepDown(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this candidate does not lead", http.StatusConflict)
 		return
 	}
-	s.board.stop() // so that POST /done can follow at once
+	s.board.stop() // The state changes before the answer, so that POST /done can follow at once.
 	w.WriteHeader(http.StatusAccepted)
 }
 

@@ -7,6 +7,7 @@
 //	POST /done       report that the work has ended, so that the lease can be released
 //	POST /step-down  end the term and let another candidate lead
 //	GET  /healthz    200 while the sidecar works
+//	GET  /readyz     200 while Redis would grant the lease
 //	GET  /metrics    for Prometheus
 //
 // A program that reads /events begins its work at "leading", and ends it at "stopping" or "following". After "stopping" the lease is
@@ -81,7 +82,7 @@ type Sidecar struct {
 	logger  logr.Logger
 	elector *election.Elector
 	board   *board
-	label   *podlabel.Labeler // nil without Config.Label
+	label   *podlabel.Labeler // label is nil without Config.Label.
 }
 
 // New returns a sidecar, which does nothing before Run. An error names the field of cfg and its value.
@@ -125,7 +126,7 @@ func New(cfg Config) (_ *Sidecar, err error) {
 func (s *Sidecar) Run(ctx context.Context, l net.Listener) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx)) // longer than the term lasts
+	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx)) // The server must outlast the term.
 	defer stopServing()
 
 	var group sync.WaitGroup
@@ -148,7 +149,7 @@ func (s *Sidecar) Run(ctx context.Context, l net.Listener) error {
 // observe is OnLeader. A leader with this candidate's identity may be an earlier process, or a sidecar with the same host name.
 func (s *Sidecar) observe(l election.Leader) {
 	if l.Identity == s.cfg.Election.Identity {
-		if s.elector.IsLeader() { // lead shows this term
+		if s.elector.IsLeader() { // lead announces this candidate's own term.
 			return
 		}
 		s.logger.Info("Another process leads under this identity: unless it is an earlier one of this Pod, give each sidecar its own --identity",

@@ -13,13 +13,13 @@ import (
 type State string
 
 const (
-	// Following: it does not lead. If it led before, the lease is lost, and another candidate may lead.
+	// Following means that this candidate does not lead. If it led before, the lease is lost, and another candidate may lead.
 	Following State = "following"
 
-	// Leading: its work may run.
+	// Leading means that the work of this candidate may run.
 	Leading State = "leading"
 
-	// Stopping: it still leads, and its work must end.
+	// Stopping means that this candidate still leads, and its work must end.
 	Stopping State = "stopping"
 )
 
@@ -52,8 +52,8 @@ type Status struct {
 const namesakeSuffix = " (another process)"
 
 const (
-	maxUnread = 64  // changes that are queued for a reader before it is disconnected
-	maxRemote = 100 // readers on other machines
+	maxUnread = 64  // A reader is disconnected when it falls behind by more changes than this.
+	maxRemote = 100 // At most this many readers may be on other machines.
 )
 
 // board has the current Status, and sends every change to its readers. It is safe for concurrent use.
@@ -67,7 +67,7 @@ type board struct {
 
 	readers    map[chan Status]*reader
 	attendance attendance
-	unread     chan struct{} // closed while there is no reader that may work
+	unread     chan struct{} // unread is closed while there is no reader that may work.
 }
 
 // term is one term of this candidate. Calling done reports the end of its work, and cancels ended.
@@ -79,7 +79,7 @@ type term struct {
 
 type reader struct {
 	role   role
-	cutOff bool // it was too slow
+	cutOff bool // The reader was too slow, so its channel is closed.
 }
 
 func newBoard(identity string, requireReader bool) *board {
@@ -168,7 +168,7 @@ func (b *board) observe(l election.Leader) {
 func (b *board) lead(ctx context.Context, l election.Leader) *term {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if ctx.Err() != nil { // end has been called, or will be
+	if ctx.Err() != nil { // b.end has been called, or will be.
 		return nil
 	}
 	ended, done := context.WithCancel(context.Background())
@@ -221,7 +221,7 @@ func (b *board) publish() {
 		}
 		select {
 		case changes <- b.status:
-		default: // a reader must not miss a change without noticing
+		default: // A reader must not miss a change without noticing.
 			close(changes)
 			r.cutOff = true
 		}

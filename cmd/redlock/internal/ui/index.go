@@ -12,7 +12,9 @@ import (
 )
 
 const (
-	findInterval = 5 * time.Second // and at least twenty times as long as it takes
+	// findInterval is the shortest pause between two searches. The pause is also at least twenty times as long as the last search.
+	findInterval = 5 * time.Second
+
 	maxElections = 1000
 )
 
@@ -23,7 +25,7 @@ type index struct {
 	mu      sync.Mutex
 	found   map[scan.Name]scan.Kind
 	full    bool
-	problem string // why some may be missing
+	problem string // problem says why names may be missing.
 }
 
 func newIndex(cfg Config) *index {
@@ -74,7 +76,8 @@ func (x *index) search(ctx context.Context, searched func()) {
 			}
 		}
 		x.mu.Lock()
-		if x.problem = ""; answered < x.cfg.Manager.Quorum() && ctx.Err() == nil { // otherwise a lease is on one of them at least
+		// If a majority has answered, every lease is on at least one of the nodes that were searched.
+		if x.problem = ""; answered < x.cfg.Manager.Quorum() && ctx.Err() == nil {
 			x.problem = problem
 		} else if len(x.found) == 0 {
 			x.problem = scan.Elsewhere(elsewhere)

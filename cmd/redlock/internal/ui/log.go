@@ -18,12 +18,12 @@ import (
 // State is the state of all elections and nodes at one time.
 type State struct {
 	Time      time.Time   `json:"time"`
-	Opened    time.Time   `json:"opened"` // when the first one was made
+	Opened    time.Time   `json:"opened"` // The UI began to run at this time.
 	Namespace string      `json:"namespace"`
 	Nodes     []NodeState `json:"nodes"`
 	Elections []Election  `json:"elections"`
 	Groups    []Group     `json:"groups,omitempty"`
-	Problem   string      `json:"problem,omitempty"` // why elections may be missing
+	Problem   string      `json:"problem,omitempty"` // Problem says why elections may be missing.
 }
 
 // Group is a group of shards.
@@ -36,8 +36,8 @@ type Group struct {
 type NodeState struct {
 	Name    string    `json:"name"`
 	Up      bool      `json:"up"`
-	Latency float64   `json:"latency"` // in milliseconds
-	Since   time.Time `json:"since"`   // it has been up, or down
+	Latency float64   `json:"latency"` // Latency is in milliseconds.
+	Since   time.Time `json:"since"`   // The node has been up, or down, since this time.
 	Error   string    `json:"error,omitempty"`
 }
 
@@ -47,21 +47,22 @@ type Election struct {
 	Leader  string    `json:"leader"`
 	Epoch   uint64    `json:"epoch"`
 	Since   time.Time `json:"since,omitzero"`
-	Left    int64     `json:"left"`         // milliseconds until the lease ends if it is not renewed
-	Lease   int64     `json:"lease"`        // milliseconds that it has after a renewal
-	On      []int     `json:"on,omitempty"` // nodes that have it, if there are several
+	Left    int64     `json:"left"`         // The lease ends after Left milliseconds if it is not renewed.
+	Lease   int64     `json:"lease"`        // The lease lasts this many milliseconds after a renewal.
+	On      []int     `json:"on,omitempty"` // On lists the nodes that have the lease, if there are several nodes.
 	Unknown bool      `json:"unknown,omitempty"`
 
-	Advertised string        `json:"advertised,omitempty"` // by the leader
-	LastRun    *runs.Summary `json:"lastRun,omitempty"`    // of a job
-	IsJob      bool          `json:"isJob,omitempty"`      // the page shows it among the jobs
-	Group      string        `json:"group,omitempty"`      // of a shard
+	Advertised string        `json:"advertised,omitempty"` // The leader publishes this text.
+	LastRun    *runs.Summary `json:"lastRun,omitempty"`    // Only a job has a last run.
+	IsJob      bool          `json:"isJob,omitempty"`      // The page shows this entry among the jobs.
+	Group      string        `json:"group,omitempty"`      // Only a shard has a group.
 
-	KubernetesLease orlease.Lease `json:"kubernetesLease,omitzero"` // With it, somebody may lead although Leader is "".
+	// If a KubernetesLease decides, somebody may lead although Leader is "".
+	KubernetesLease orlease.Lease `json:"kubernetesLease,omitzero"`
 
-	candidate.Rank // of the leader
+	candidate.Rank // The rank is the leader's.
 
-	stored []election.Term // if they were read for this State
+	stored []election.Term // stored is the history from Redis, or nil if it was not read for this State.
 }
 
 // Term is a term of the history in Redis, or an observed one that is missing there.
@@ -69,10 +70,10 @@ type Term struct {
 	Leader string            `json:"leader"`
 	Epoch  uint64            `json:"epoch"`
 	From   time.Time         `json:"from"`
-	To     time.Time         `json:"to,omitzero"` // zero while it lasts
+	To     time.Time         `json:"to,omitzero"` // To is zero while the term lasts.
 	Reason redlock.EndReason `json:"reason,omitempty"`
 
-	since  time.Time // as the leader says
+	since  time.Time // since is the start of the term by the leader's clock.
 	stored bool
 }
 
@@ -91,9 +92,9 @@ type log struct {
 	mu        sync.Mutex
 	state     *State
 	histories map[string]History
-	changed   chan struct{} // closed by the next State
+	changed   chan struct{} // The next State closes this channel.
 	viewers   atomic.Int32
-	arrived   chan struct{} // holds a token after a viewer has come
+	arrived   chan struct{} // arrived holds a token after a viewer has come.
 }
 
 func newLog() *log {
@@ -105,7 +106,7 @@ func (l *log) view() (leave func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.viewers.Add(1) == 1 {
-		l.state = nil // it may be days old
+		l.state = nil // The last State may be days old.
 	}
 	select {
 	case l.arrived <- struct{}{}:
@@ -186,19 +187,19 @@ func (h History) replace(name string, terms []Term) History {
 // with returns h after e was observed at the given time.
 func (h History) with(e Election, now time.Time) History {
 	last := len(h.Terms) - 1
-	if last >= 0 && h.Terms[last].stored && h.Terms[last].Epoch >= e.Epoch { // the history was read after e
+	if last >= 0 && h.Terms[last].stored && h.Terms[last].Epoch >= e.Epoch { // The history was read after e, so it is newer.
 		return h
 	}
 	running := last >= 0 && h.Terms[last].To.IsZero()
 	if !running && e.Leader == "" || running && h.Terms[last].is(e) {
 		return h
 	}
-	terms := slices.Clone(h.Terms) // readers have the old ones
+	terms := slices.Clone(h.Terms) // Readers still use the old slice.
 	from := now
 	if running {
 		terms[last].To = now
 	} else if last < 0 && !e.Since.IsZero() && e.Since.Before(now) {
-		from = e.Since // by the leader's clock: good enough for what nobody has seen
+		from = e.Since // We did not see this term begin, so we use the leader's time.
 	}
 	if e.Leader != "" {
 		terms = append(terms, Term{Leader: e.Leader, Epoch: e.Epoch, From: from, since: e.Since})

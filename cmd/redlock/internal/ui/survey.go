@@ -25,7 +25,7 @@ const (
 	// budget is the number of commands that each node gets in a readInterval, with those of scripts. It leaves room for the search.
 	budget = 260
 
-	// The commands of a read of a key, of what a job adds to that, and of a history.
+	// These are the numbers of commands that it takes to read a key, to read the further keys of a job, and to read a history.
 	readCost, jobCost, historyCost = 3, 2 * readCost, 7
 
 	// forgottenCost is the most that job.IsForgotten takes. For most elections it is one read.
@@ -41,7 +41,7 @@ type survey struct {
 	index *index
 
 	rows map[scan.Name]*row
-	next int // in the index
+	next int // next is the position in the sorted names at which readSome goes on.
 }
 
 // row is what was last read of a name.
@@ -49,8 +49,8 @@ type row struct {
 	Election
 	members   *scan.Members
 	read      time.Time
-	isGone    bool // its keys are only what a job has left
-	historyOf Term // the term during which the history was last read
+	isGone    bool // The name has only keys that a job has left behind.
+	historyOf Term // The history was last read during this term.
 }
 
 func newSurvey(cfg Config) (*survey, error) {
@@ -113,8 +113,10 @@ func (s *survey) readSome(ctx context.Context, sorted []scan.Name, found map[sca
 			due      bool
 		}{
 			{readCost, true}, {readCost, len(s.each) > 0}, {jobCost, mayBeJob(found[n])}, {1, found[n]&scan.Group != 0}, {historyCost, withHistory},
-			{readCost, withHistory && r.Leader == "" && !r.IsJob}, // job.IsForgotten, whose other reads take the place of the history
-			{readCost, withHistory && !r.IsJob},                   // orlease.Read
+			// This read is for job.IsForgotten. Its other reads take the place of the history.
+			{readCost, withHistory && r.Leader == "" && !r.IsJob},
+			// This read is for orlease.Read.
+			{readCost, withHistory && !r.IsJob},
 			{forgottenCost, !withHistory && !known && mayBeJob(found[n])},
 		} {
 			if cost.due {
@@ -130,7 +132,7 @@ func (s *survey) readRow(ctx context.Context, r *row, n scan.Name, kind scan.Kin
 	r.Election, r.read = s.readElection(ctx, n, kind), time.Now()
 	r.KubernetesLease = lease
 	if r.Unknown {
-		r.IsJob = wasJob // it stays in its section
+		r.IsJob = wasJob // A job that cannot be read stays in the table of jobs.
 		return
 	}
 	r.isGone = s.isGone(ctx, r.Election, n, kind, withHistory)
@@ -161,7 +163,7 @@ func (s *survey) readRow(ctx context.Context, r *row, n scan.Name, kind scan.Kin
 
 func mayBeJob(kind scan.Kind) bool { return kind&(scan.Job|scan.Control) != 0 }
 
-// isGone reports whether e is neither a job nor an election. If it has no key of a job, that waits for the turn of its history.
+// isGone reports whether e is neither a job nor an election. A name without a key of a job is checked only when its history is due.
 func (s *survey) isGone(ctx context.Context, e Election, n scan.Name, kind scan.Kind, withHistory bool) bool {
 	switch {
 	case e.Leader != "" || e.LastRun != nil || !mayBeJob(kind) && !withHistory:
@@ -169,7 +171,8 @@ func (s *survey) isGone(ctx context.Context, e Election, n scan.Name, kind scan.
 	case kind == scan.Control:
 		return true
 	default:
-		isForgotten, _ := job.IsForgotten(ctx, s.cfg.Manager, candidate.KeysOf(n.Namespace, n.Name)) // in doubt it is shown
+		// After an error the page still shows the name.
+		isForgotten, _ := job.IsForgotten(ctx, s.cfg.Manager, candidate.KeysOf(n.Namespace, n.Name))
 		return isForgotten
 	}
 }
@@ -233,7 +236,7 @@ func (s *survey) describe(sorted []scan.Name, found map[scan.Name]scan.Kind) *St
 		}
 		if of, number := n.Shard(); number >= 0 && s.rows[of] != nil && s.rows[of].members != nil {
 			if e.Group = s.rows[of].Name; number >= s.rows[of].members.Shards {
-				continue // of an earlier, higher number of shards
+				continue // This shard is left from a time when the group had more shards.
 			}
 		}
 		if onlyGroup := found[n] == scan.Group || len(s.cfg.Names) > 0 && r.members != nil; !onlyGroup || e.Leader != "" {

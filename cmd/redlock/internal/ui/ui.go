@@ -69,7 +69,7 @@ func (u *UI) Run(ctx context.Context, l net.Listener) error {
 func handler(l *log) http.Handler {
 	page, err := fs.Sub(files, "page")
 	if err != nil {
-		panic(err) // the folder is embedded
+		panic(err) // The folder is embedded, so Sub cannot fail.
 	}
 	mux := http.NewServeMux()
 	mux.Handle("GET /", http.FileServerFS(page))
@@ -95,7 +95,7 @@ func guard(next http.Handler) http.Handler {
 func (l *log) serve(w http.ResponseWriter, r *http.Request) {
 	defer l.view()()
 	events := web.NewEvents(w)
-	seen := make(map[string]int) // versions of the histories that were sent
+	seen := make(map[string]int) // seen has the version of each history that was sent.
 	for {
 		state, histories, changed := l.read(seen)
 		for _, h := range histories {

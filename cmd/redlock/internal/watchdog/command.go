@@ -21,42 +21,44 @@ import (
 
 // Options describe a command.
 type Options struct {
-	Args []string // the program, and its arguments
-	Env  []string // what is added to this process's environment
+	Args []string // Args has the program and its arguments.
+	Env  []string // Env is added to the environment of this process.
 
-	LeaseDuration time.Duration // from a renewal to the end of the lease
-	Grace         time.Duration // from SIGTERM to SIGKILL after Stop
+	LeaseDuration time.Duration // The lease ends this long after a renewal.
+	Grace         time.Duration // After Stop, SIGKILL follows SIGTERM by this time.
 }
 
 // Result is how a command has ended.
 type Result struct {
-	Code   int            // as in a shell: 128 more than the number of a signal, 126 and 127 if it could not be started
-	Signal syscall.Signal // the signal that ended it; 0 if it ended by itself
-	Lost   bool           // it was ended because the lease was lost, or not renewed in time
-	Error  string         // why it could not be started, or watched
+	// Code is the exit code as in a shell: 128 plus the number of a signal, or 126 or 127 if the command could not be started.
+	Code int
+
+	Signal syscall.Signal // Signal has ended the command. It is 0 if the command ended by itself.
+	Lost   bool           // The command was ended because the lease was lost, or not renewed in time.
+	Error  string         // Error says why the command could not be started, or watched.
 }
 
 // order is a message from redlock to the watchdog.
 type order struct {
-	ValidUntil time.Duration  `json:",omitempty"` // the lease, since boot
-	Signal     syscall.Signal `json:",omitempty"` // for the command
-	Stop       bool           `json:",omitempty"` // end the command
+	ValidUntil time.Duration  `json:",omitempty"` // The lease is valid until this time since boot.
+	Signal     syscall.Signal `json:",omitempty"` // The watchdog passes this signal on to the command.
+	Stop       bool           `json:",omitempty"` // The watchdog must end the command.
 }
 
 // report is a message from the watchdog to redlock.
 type report struct {
-	Pid    int     `json:",omitempty"` // of the command
-	Group  int     `json:",omitempty"` // its process group
-	Result *Result `json:",omitempty"` // at the end
+	Pid    int     `json:",omitempty"` // Pid is the process ID of the command.
+	Group  int     `json:",omitempty"` // Group is the process group of the command.
+	Result *Result `json:",omitempty"` // Only the last report has a Result.
 }
 
 // Command is a running command with its watchdog. Its methods must be called from one goroutine.
 type Command struct {
-	cmd    *exec.Cmd // the watchdog
+	cmd    *exec.Cmd // cmd is the watchdog, not the command.
 	conn   net.Conn
 	done   chan struct{}
-	result Result      // then
-	lost   atomic.Bool // Kill was called
+	result Result      // result is valid once done is closed.
+	lost   atomic.Bool // Kill was called.
 }
 
 // firstDescriptor is the lowest descriptor for the socket. The command inherits those below it, as without redlock.
@@ -72,7 +74,7 @@ func Start(o Options, validUntil boottime.Instant) (*Command, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := adoptOrphans(); err != nil { // of a watchdog that was killed
+	if err := adoptOrphans(); err != nil { // If the watchdog is killed, this process must find its orphans.
 		return nil, err
 	}
 	conn, theirs, err := socketPair()
@@ -85,7 +87,8 @@ func Start(o Options, validUntil boottime.Instant) (*Command, error) {
 		strconv.Itoa(int(o.LeaseDuration)), strconv.Itoa(int(o.Grace))}, o.Args...)
 	cmd.Env = append(os.Environ(), o.Env...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that it does not get the signals that stop or end a job
+	// In a process group of its own, the watchdog does not get the signals that stop or end a shell's job.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := cmd.Start(); err != nil {
 		_ = conn.Close()
 		return nil, fmt.Errorf("cannot start the watchdog: %w", err)
@@ -126,7 +129,7 @@ func (c *Command) wait() {
 	}
 	_ = c.conn.Close()
 	err := c.cmd.Wait()
-	reap(func(int, syscall.WaitStatus) {}) // what the watchdog has left
+	reap(func(int, syscall.WaitStatus) {}) // The watchdog may have left children to this process.
 	if last.Result != nil {
 		c.result = *last.Result
 		return

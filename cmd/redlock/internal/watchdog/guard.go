@@ -27,30 +27,30 @@ import (
 const Name = "lease-watchdog"
 
 const (
-	tick  = 100 * time.Millisecond // between two checks of the clock, because timers stop while the machine is suspended
-	sweep = 10 * time.Millisecond  // between two checks of processes that must end
-	tail  = time.Second            // for remaining processes to end by themselves
+	tick  = 100 * time.Millisecond // The clock is checked this often, because timers stop while the machine is suspended.
+	sweep = 10 * time.Millisecond  // Processes that must end are checked this often at first.
+	tail  = time.Second            // Processes that outlast the command get this time to end by themselves.
 
 	never = time.Duration(math.MaxInt64 / 2)
 )
 
 // guard is the watchdog. Points of time are durations since boot.
 type guard struct {
-	lease time.Duration // from a renewal to the end
-	grace time.Duration // from SIGTERM to SIGKILL when the lease does not decide
+	lease time.Duration // The lease ends this long after a renewal.
+	grace time.Duration // SIGKILL follows SIGTERM by this time, unless the lease requires it sooner.
 
 	command process
-	result  *Result // once the command has ended
-	lost    bool    // it was told to end because the lease was not renewed
+	result  *Result // result is nil until the command has ended.
+	lost    bool    // The command was told to end because the lease was not renewed.
 
-	validUntil time.Duration // the lease
-	stopAt     time.Duration // when the command is to end for another reason
-	warned     bool          // by SIGTERM
+	validUntil time.Duration // The lease is valid until this time.
+	stopAt     time.Duration // At this time the command must end for a reason other than the lease.
+	warned     bool          // SIGTERM has been sent.
 }
 
 // Main runs the watchdog. It returns when all processes of the command have ended.
 func Main() {
-	runtime.LockOSThread() // the command would die with the thread that has started it
+	runtime.LockOSThread() // The command dies with the thread that has started it, so that thread must stay.
 	rename(Name)
 	holdSignals()
 	if err := run(os.Args[1:]); err != nil {
@@ -95,10 +95,11 @@ func run(args []string) error {
 
 	tell := json.NewEncoder(conn)
 	if warnAt, _ := g.deadlines(); sinceBoot() >= warnAt {
-		g.result = &Result{Code: 128 + int(syscall.SIGTERM), Signal: syscall.SIGTERM} // before it began
+		// Too little of the lease is left, so the command does not start.
+		g.result = &Result{Code: 128 + int(syscall.SIGTERM), Signal: syscall.SIGTERM}
 		g.lost = true
 	} else if g.start(args[len(numbers):], numbers[1]) {
-		_ = tell.Encode(report{Pid: g.command.pid, Group: g.command.group}) // if redlock has ended, receive closes orders
+		_ = tell.Encode(report{Pid: g.command.pid, Group: g.command.group}) // If redlock has ended, receive closes orders.
 		g.watch(orders)
 	}
 	g.result.Lost = g.lost
@@ -155,7 +156,7 @@ func (g *guard) watch(orders <-chan order) {
 		}
 		select {
 		case o, ok := <-orders:
-			if !ok { // redlock is gone: nobody renews the lease
+			if !ok { // redlock is gone, so nobody renews the lease.
 				orders, o.Stop = nil, true
 			}
 			g.obey(o)
@@ -195,7 +196,8 @@ func (g *guard) enforce(now time.Duration) time.Duration {
 	switch {
 	case now >= killAt:
 		g.lost = g.lost || g.result == nil && killAt < g.stopAt+g.grace
-		if g.command.leadsGroup() && g.result == nil { // at once: a busy machine needs time to list the processes
+		// The group is killed first, because a busy machine needs time to list the processes.
+		if g.command.leadsGroup() && g.result == nil {
 			_ = syscall.Kill(-g.command.group, syscall.SIGKILL)
 		}
 		g.signal(syscall.SIGKILL)
@@ -204,7 +206,7 @@ func (g *guard) enforce(now time.Duration) time.Duration {
 		g.lost = g.lost || g.result == nil && warnAt < g.stopAt
 		g.warned = true
 		g.signal(syscall.SIGTERM)
-		g.signal(syscall.SIGCONT) // a stopped process gets no other signals
+		g.signal(syscall.SIGCONT) // A stopped process handles SIGTERM only when it continues.
 	}
 	if g.result != nil {
 		return g.sweepAfter(now - warnAt + tail)

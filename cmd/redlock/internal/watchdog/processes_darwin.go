@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const zombie = 5 // SZOMB
+const zombie = 5 // macOS calls this state SZOMB.
 
-// processes lists all that run.
+// processes lists all processes that run.
 func processes() (all []process, err error) {
 	infos, err := unix.SysctlKinfoProcSlice("kern.proc.all")
 	if err != nil {
@@ -26,7 +26,7 @@ func processes() (all []process, err error) {
 
 const adopts = false
 
-func adoptOrphans() error                { return nil } // macOS gives them to launchd
+func adoptOrphans() error                { return nil } // macOS gives orphans to launchd.
 func rename(string)                      {}
 func self() (string, error)              { return os.Executable() }
 func dieWithParent(*syscall.SysProcAttr) {}

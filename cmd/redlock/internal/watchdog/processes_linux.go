@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// processes lists all that run.
+// processes lists all processes that run.
 func processes() (all []process, err error) {
 	dir, err := os.Open("/proc")
 	if err != nil {
@@ -28,7 +28,7 @@ func processes() (all []process, err error) {
 		}
 		stat, err := os.ReadFile("/proc/" + name + "/stat")
 		if err != nil {
-			continue // it has ended
+			continue // The process has ended.
 		}
 		if p, ok := parseStat(pid, stat); ok {
 			all = append(all, p)
@@ -42,10 +42,11 @@ func processes() (all []process, err error) {
 func parseStat(pid int, stat []byte) (p process, ok bool) {
 	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
 	threads := 0
-	if len(fields) > 17 { // the field with their number
+	if len(fields) > 17 { // Field 17 is the number of threads.
 		threads, _ = strconv.Atoi(string(fields[17]))
 	}
-	if len(fields) < 3 || fields[0][0] == 'X' || fields[0][0] == 'Z' && threads <= 1 { // Z: other threads than the first may still run
+	// A process is in state Z as soon as its first thread has ended, although other threads may still run.
+	if len(fields) < 3 || fields[0][0] == 'X' || fields[0][0] == 'Z' && threads <= 1 {
 		return p, false
 	}
 	parent, _ := strconv.Atoi(string(fields[1]))

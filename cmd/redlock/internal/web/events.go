@@ -16,17 +16,17 @@ type Events struct {
 	control *http.ResponseController
 }
 
-// NewEvents begins such a response.
+// NewEvents begins a response of server-sent events.
 func NewEvents(w http.ResponseWriter) *Events {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx buffers the events
+	w.Header().Set("X-Accel-Buffering", "no") // Without this header nginx buffers the events.
 	return &Events{w: w, control: http.NewResponseController(w)}
 }
 
 // Send writes one event with data as JSON, and returns when it is on its way.
 func (e *Events) Send(event string, data any) error {
-	text, err := json.Marshal(data) // without line breaks
+	text, err := json.Marshal(data) // Marshal writes no line breaks, which would split the event.
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ const maxIdle = 256
 // idleConns closes the connection that has waited longest when there are too many. So a new one always gets through.
 type idleConns struct {
 	mu    sync.Mutex
-	conns []net.Conn // the oldest first
+	conns []net.Conn // The connection that has waited longest comes first.
 }
 
 type connKey struct{}
