@@ -29,15 +29,15 @@ func assign(shards int, members []entry) []int {
 	return a.owners
 }
 
-// assigner computes an assignment.
+// assigner computes an assignment. It identifies a member by its index in members.
 type assigner struct {
 	members  []entry
-	seeds    []uint64 // of the rendezvous hash, by member
-	eligible []int    // members that are not leaving
-	owners   []int    // by shard
-	leaders  []int    // by shard: the eligible member that leads it now
-	owned    []int    // how many shards each member has
-	limits   []int    // how many each member should have
+	seeds    []uint64 // Each member has a seed for the rendezvous hash.
+	eligible []int    // These members are not leaving.
+	owners   []int    // Each shard is assigned to this member so far, or to nobody.
+	leaders  []int    // Each shard is led by this eligible member now, or by nobody.
+	owned    []int    // Each member has so many shards.
+	limits   []int    // Each member should have so many shards.
 }
 
 func newAssigner(shards int, members []entry) *assigner {
@@ -178,7 +178,7 @@ func (a *assigner) weight(shard, m int) uint64 { return mix(a.seeds[m] + mix(uin
 
 func seedOf(identity string) uint64 {
 	h := fnv.New64a()
-	_, _ = h.Write([]byte(identity)) // never fails
+	_, _ = h.Write([]byte(identity)) // A hash never fails to write.
 	return h.Sum64()
 }
 

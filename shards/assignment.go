@@ -24,7 +24,7 @@ func (m *Member) Assignment() Assignment {
 	m.mu.Lock()
 	v := m.view
 	m.mu.Unlock()
-	if time.Since(v.at) > m.cfg.LeaseDuration { // their leases have expired, unless they were renewed since
+	if time.Since(v.at) > m.cfg.LeaseDuration { // The leases of the known leaders have expired, unless they were renewed since.
 		v.leaders = nil
 	}
 	a := Assignment{Leaders: make([]string, m.cfg.Shards), Assigned: make([]string, m.cfg.Shards)}
@@ -39,7 +39,7 @@ func (m *Member) Assignment() Assignment {
 		case c.isLeading():
 			a.Leaders[shard] = m.cfg.Identity
 			a.Owned = append(a.Owned, shard)
-		case !v.isLeading(shard): // it may have lost the shard since
+		case !v.isLeading(shard): // If the view names this member, it has lost or released the shard since.
 			a.Leaders[shard] = v.identity(v.leaders, shard)
 		}
 	}

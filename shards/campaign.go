@@ -15,7 +15,8 @@ func (s *session) campaign() {
 			s.leave(err)
 			return
 		}
-		if c.isMoving() && c.isLeading() && time.Since(c.left) < s.cfg.RetryPeriod { // slow ones must not delay all others
+		// Slow handovers do not count, because they must not delay all others.
+		if c.isMoving() && c.isLeading() && time.Since(c.left) < s.cfg.RetryPeriod {
 			handovers++
 		}
 	}
@@ -62,7 +63,7 @@ func (s *session) isOpen(shard int) bool {
 // reach the list of members, but not the leases: because of its rights, or of a failed primary of a Cluster.
 func (s *session) cannotAcquire(shard int, c *shardElection) bool {
 	if holder, _ := c.elector.Leader(); holder != "" {
-		c.begun = time.Now() // it has to wait for that lease, whose holder may have died
+		c.begun = time.Now() // This member has to wait for that lease, whose holder may have died.
 	}
 	return !c.isLeading() && !c.isBusy() && !c.isMoving() &&
 		s.isOpen(shard) && s.view.isAssigned(shard) && time.Since(c.begun) > 2*s.cfg.RetryPeriod
@@ -88,7 +89,7 @@ func (s *session) forgetRefusals() {
 	}
 	s.refusals = newFailures(s.cfg.LeaseDuration)
 	for _, c := range s.candidates {
-		c.begun = time.Now() // the others have the same time
+		c.begun = time.Now() // The other elections get the same time to acquire their leases.
 	}
 }
 

@@ -141,7 +141,7 @@ func (c Config) election(shard int) election.Config {
 		ReleaseOnCancel:  true,
 		QuorumFencing:    c.QuorumFencing,
 	}
-	if details := c.Logger.V(2); details.Enabled() { // an election logs every failure, and there are many
+	if details := c.Logger.V(2); details.Enabled() { // An election logs every failure, and there are many elections.
 		e.Logger = details
 	}
 	return e

@@ -19,14 +19,15 @@ type shardElection struct {
 	shard   int
 	elector *election.Elector
 
-	stop  context.CancelCauseFunc // nil when the elector does not run
-	begun time.Time               // when it last began to run, or could begin to acquire leases
-	ended chan error              // has what the elector returned
-	left  time.Time               // when end was called; zero unless the elector still runs after that
-	led   time.Time               // when this member was last seen to lead the shard
+	stop  context.CancelCauseFunc // stop is nil when the elector does not run.
+	begun time.Time               // The elector last began to run, or could begin to acquire its lease, at this time.
+	ended chan error              // ended gets what the elector returns.
+	left  time.Time               // end was called at this time. It is zero unless the elector still runs after that.
+	led   time.Time               // This member was last seen to lead the shard at this time.
 
-	assigned chan context.Context // holds the context of Work from the return of OnAssigned to the call of OnRevoked
-	working  atomic.Bool          // Work has not returned
+	// assigned holds the context of Work from the return of OnAssigned to the call of OnRevoked.
+	assigned chan context.Context
+	working  atomic.Bool // Work has not returned.
 }
 
 func newShardElection(m *Member, shard int) (*shardElection, error) {
@@ -105,7 +106,7 @@ func (c *shardElection) lead(ctx context.Context) {
 	case ctx.Err() == nil:
 		c.m.failures.record(c.shard)
 		log.Error(err, "Work failed; releasing the shard for one RetryPeriod")
-		_ = c.elector.StepDown(ctx) // returns when ctx ends: the term waits for this function
+		_ = c.elector.StepDown(ctx) // StepDown must return when ctx ends, because the term waits for this function.
 	case !errors.Is(err, context.Canceled) && !errors.Is(err, context.Cause(ctx)):
 		log.Error(err, "Work failed after its context had ended")
 	}
@@ -113,7 +114,7 @@ func (c *shardElection) lead(ctx context.Context) {
 
 func (c *shardElection) fenceFloor(ctx context.Context) (uint64, error) {
 	floor, err := c.m.cfg.FenceFloor(ctx, c.shard)
-	if err != nil && !errors.Is(ctx.Err(), context.Canceled) { // ctx also ends when FenceFloor takes too long
+	if err != nil && !errors.Is(ctx.Err(), context.Canceled) { // A timeout of FenceFloor also ends ctx, and counts as a failure.
 		c.m.failures.record(c.shard)
 	}
 	return floor, err
@@ -129,7 +130,7 @@ func (c *shardElection) onAssigned(ctx context.Context) {
 // stopped is OnStoppedLeading of the election.
 func (c *shardElection) stopped() {
 	if ctx := <-c.assigned; errors.Is(context.Cause(ctx), election.ErrSteppedDown) && !errors.Is(context.Cause(ctx), election.ErrUnhealthy) {
-		c.m.failures.record(c.shard) // somebody wants another member to lead it
+		c.m.failures.record(c.shard) // Somebody wants another member to lead the shard.
 	}
 	if c.m.cfg.OnRevoked != nil {
 		c.m.cfg.OnRevoked(c.shard)

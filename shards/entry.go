@@ -14,22 +14,22 @@ import (
 // entry is what a member announces to the others, as JSON. HGETALL {namespace/name}:members shows all entries.
 type entry struct {
 	Identity string `json:"identity"`
-	Shards   int    `json:"shards"`            // Config.Shards
-	Leads    list   `json:"leads,omitempty"`   // shards whose lease it holds
-	Epoch    uint64 `json:"epoch,omitempty"`   // the highest of these shards
-	Wants    list   `json:"wants,omitempty"`   // assigned shards that it does not lead yet
-	Busy     list   `json:"busy,omitempty"`    // lost shards whose Work has not returned in time
-	Failed   list   `json:"failed,omitempty"`  // shards whose Work or FenceFloor has failed lately, or whose lease could not be acquired
-	Leaving  bool   `json:"leaving,omitempty"` // it hands over what it leads
-	Waiting  bool   `json:"waiting,omitempty"` // until members with another number of shards have ended
+	Shards   int    `json:"shards"`            // Shards is the member's Config.Shards.
+	Leads    list   `json:"leads,omitempty"`   // The member holds the leases of these shards.
+	Epoch    uint64 `json:"epoch,omitempty"`   // Epoch is the highest epoch of the shards in Leads.
+	Wants    list   `json:"wants,omitempty"`   // These shards are assigned to the member, which does not lead them yet.
+	Busy     list   `json:"busy,omitempty"`    // The member has lost these shards, and their Work has not returned in time.
+	Failed   list   `json:"failed,omitempty"`  // Work, FenceFloor or the acquisition has failed lately for these shards.
+	Leaving  bool   `json:"leaving,omitempty"` // The member hands over the shards that it leads.
+	Waiting  bool   `json:"waiting,omitempty"` // The member waits until those with another number of shards have ended.
 
-	id   string // of the membership
-	late bool   // it has not announced itself in time, and may have died: nothing is handed over to it
-	gone bool   // Redis no longer lists it
+	id   string // id is the ID of the member's redlock.Membership.
+	late bool   // The member has not announced itself in time, and may have died. Nothing is handed over to it.
+	gone bool   // Redis no longer lists the member.
 }
 
-// yieldsTo reports whether the member must stop because other works with another number of shards. That happens when one of them was
-// not listed for a time. The member that leads shards goes on; if both do, the one with the lower number of shards.
+// yieldsTo reports whether the member must stop because other works with another number of shards. That happens when one of them was not
+// listed for a time. The member that leads shards goes on. If both lead shards, the one with the lower Config.Shards goes on.
 func (e entry) yieldsTo(other entry) bool {
 	return len(other.Leads) > 0 && (len(e.Leads) == 0 || other.Shards < e.Shards)
 }
@@ -37,7 +37,7 @@ func (e entry) yieldsTo(other entry) bool {
 func (e entry) encode() string {
 	b, err := json.Marshal(e)
 	if err != nil {
-		panic(err) // its fields can always be encoded
+		panic(err) // The fields of an entry can always be encoded.
 	}
 	return string(b)
 }

@@ -11,7 +11,7 @@ import (
 // failures records for which shards something has failed lately. It is safe for concurrent use.
 type failures struct {
 	mu     sync.Mutex
-	pauses *flowcontrol.Backoff // by shard, and for anyShard
+	pauses *flowcontrol.Backoff // Each shard has its own pause, and so has anyShard.
 }
 
 const anyShard = -1

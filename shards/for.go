@@ -15,11 +15,11 @@ func For(key string, shards int) int {
 		panic(fmt.Sprintf("shards: For: shards is %d: it must be at least 1", shards))
 	}
 	h := fnv.New64a()
-	_, _ = h.Write([]byte(key)) // never fails
+	_, _ = h.Write([]byte(key)) // A hash never fails to write.
 	return jump(h.Sum64(), shards)
 }
 
-// jump is the function of the paper.
+// jump is Lamping and Veach's jump consistent hash.
 func jump(key uint64, buckets int) int {
 	bucket, next := int64(-1), int64(0)
 	for next < int64(buckets) {

@@ -15,16 +15,16 @@ import (
 // Member is one member of a group. It is safe for concurrent use.
 type Member struct {
 	cfg        Config
-	group      string // key of the list of members
+	group      string // group is the Redis key of the list of members.
 	logger     logr.Logger
 	metrics    *metrics
-	candidates []*shardElection // by shard
-	wake       chan struct{}    // holds a token when a candidate has changed
+	candidates []*shardElection // Each shard has its election at its index.
+	wake       chan struct{}    // wake holds a token when a candidate has changed.
 	running    atomic.Bool
 	failures   *failures
 
 	mu   sync.Mutex
-	view view // the latest
+	view view // view is the latest view that the session has published.
 }
 
 // New returns a member, which does nothing before Run. An error names the field of cfg and its value.
@@ -62,9 +62,9 @@ func Run(ctx context.Context, cfg Config) error {
 
 // Run takes part in the group until ctx ends. It leads the shards that are assigned to this member, and calls Work for each.
 //
-// It returns nil when ctx has ended, all Work has returned, and the shards are released; an error if the Manager is closed, if
-// the Member is running already, or if Config.Registerer refuses the metrics. It retries errors of Redis. Run may be
-// called again when it has returned.
+// It returns nil when ctx has ended, all Work has returned, and the shards are released. It returns an error if the Manager is closed, if
+// the Member is running already, or if Config.Registerer refuses the metrics. It retries errors of Redis. Run may be called again when it
+// has returned.
 func (m *Member) Run(ctx context.Context) error {
 	if !m.running.CompareAndSwap(false, true) {
 		return fmt.Errorf("shards %s/%s: the member is running already", m.cfg.Namespace, m.cfg.Name)

@@ -23,25 +23,25 @@ type session struct {
 	*Member
 	membership *redlock.Membership
 	cache      memberCache
-	early      time.Time   // until then a new group waits for more members; zero unless it is new
-	announced  entry       // the last entry that was announced
-	admitted   bool        // this member may work: see admit
-	waiting    bool        // for members with another number of shards to end
-	unled      []time.Time // by shard: since when nobody is known to lead it, while this member may work
-	failing    bool        // the last announcement failed
-	refusals   *failures   // shards whose leases this member could not acquire
+	early      time.Time   // A new group waits for more members until this time, which is zero for other groups.
+	announced  entry       // This entry was announced last.
+	admitted   bool        // admit has decided that this member may work.
+	waiting    bool        // This member waits until those with another number of shards have ended.
+	unled      []time.Time // Each shard has had no known leader since this time. It is zero with a leader, or unless admitted.
+	failing    bool        // The last announcement failed.
+	refusals   *failures   // This member could not acquire the leases of these shards.
 
-	highestEpoch uint64 // that a member has ever announced
+	highestEpoch uint64 // This is the highest epoch that the session has seen a member announce.
 
-	warner *candidate.Warner // nil with Config.Logger
+	warner *candidate.Warner // warner is nil if Config.Logger is set.
 
 	health *health.Monitor
-	unfit  error // why this member stays out, or nil
-	stuck  bool  // Work that does not stop was logged
+	unfit  error // unfit says why this member stays out of the elections, or is nil.
+	stuck  bool  // The log has reported Work that does not stop.
 
-	ctx   context.Context // of announcements; it does not end once the member leaves
-	cause error           // why the member leaves, or nil
-	err   error           // what Run returns
+	ctx   context.Context // Announcements use ctx. Once the member leaves, ctx is one that does not end.
+	cause error           // cause says why the member leaves, or is nil.
+	err   error           // Run returns err.
 }
 
 func newSession(m *Member) *session {
@@ -66,7 +66,8 @@ func (s *session) run(ctx context.Context) error {
 		case <-time.After(time.Until(next)):
 			next = time.Now().Add(s.refresh())
 		case <-alerts:
-			if !s.failing { // otherwise the next attempt is near, and its own alert may be heard here
+			// While announcements fail, the next attempt is near, and the alert may come from this member's own attempt.
+			if !s.failing {
 				next = time.Now().Add(s.refresh())
 			}
 		case <-s.wake:
@@ -80,14 +81,14 @@ func (s *session) run(ctx context.Context) error {
 			stopping, next = nil, time.Now()
 		}
 	}
-	_ = s.announce() // that this member leads nothing
+	_ = s.announce() // The others learn that this member leads nothing.
 	s.setView(view{})
 	return s.err
 }
 
 // listen returns a channel with alerts: another member requests a shard, begins to leave, or has left.
 func (s *session) listen() (alerts <-chan struct{}, stop func()) {
-	const long = time.Hour // run refreshes every RetryPeriod in any case
+	const long = time.Hour // run refreshes every RetryPeriod in any case.
 	watch := s.cfg.Manager.Watch(s.group)
 	watch.Poll = long
 	ctx, cancel := context.WithCancel(context.Background())
@@ -143,7 +144,7 @@ func (s *session) announce() error {
 	if err != nil {
 		return err
 	}
-	if s.cache.heard.IsZero() { // the first answer: Redis may have started after the members
+	if s.cache.heard.IsZero() { // The wait begins with the first answer, because Redis may have started after the members.
 		s.early = time.Now().Add(s.cfg.RetryPeriod / 2)
 	}
 	s.announced = e
@@ -185,8 +186,8 @@ func (s *session) admit(announced entry) {
 		s.waiting = true
 	case announced.Waiting:
 		s.logger.Info("Members with another number of shards have ended", "shards", s.cfg.Shards)
-		s.waiting = false                                // to be announced first
-		s.early = time.Now().Add(s.cfg.RetryPeriod / 16) // others that have waited begin now too
+		s.waiting = false                                // This member announces the change before it is admitted.
+		s.early = time.Now().Add(s.cfg.RetryPeriod / 16) // Other members that have waited begin now too.
 	default:
 		s.admitted = true
 	}
@@ -204,7 +205,7 @@ func (s *session) describe() entry {
 		case c.isLeading():
 			c.led = time.Now()
 			e.Leads, e.Epoch = append(e.Leads, shard), max(e.Epoch, c.elector.Epoch())
-		case c.isBusy() && time.Since(c.led) > 2*s.cfg.RetryPeriod: // until then Work may return, and the shard can stay
+		case c.isBusy() && time.Since(c.led) > 2*s.cfg.RetryPeriod: // Until then Work may return, and the shard can stay.
 			e.Busy = append(e.Busy, shard)
 		case c.isRunning() && !c.isMoving() && mayRequest && s.view.isAssigned(shard):
 			e.Wants = append(e.Wants, shard)
@@ -252,5 +253,5 @@ func (s *session) electionErr() error {
 	return nil
 }
 
-// jittered returns d less up to a quarter of it, at random, so that members that began together drift apart.
+// jittered shortens d by up to a quarter, at random, so that members that began together drift apart.
 func jittered(d time.Duration) time.Duration { return d - backoff.UpTo(d/4) }

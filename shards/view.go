@@ -10,11 +10,11 @@ import (
 
 // view is the group as one member knows it.
 type view struct {
-	members  []entry // in the order of sortEntries
-	assigned []int   // by shard: the member that should lead it, an index of members, or nobody
-	leaders  []int   // by shard: the member that leads it
-	wanted   []bool  // by shard: another member waits for it, and is not late
-	self     string  // ID of this member
+	members  []entry // The members are in the order of sortEntries.
+	assigned []int   // Each shard should be led by the member with this index, or by nobody.
+	leaders  []int   // Each shard is led by the member with this index, or by nobody.
+	wanted   []bool  // A shard is wanted if another member waits for it, and that member is not late.
+	self     string  // self is the ID of this member.
 	at       time.Time
 }
 
@@ -78,20 +78,21 @@ func (v view) isNew() bool {
 // memberCache has the latest entries of all members. An entry stays until the TTL of its announcement ends, even if Redis has lost
 // it.
 type memberCache struct {
-	members map[string]remembered // by ID
-	heard   time.Time             // time of the last update
+	members map[string]remembered // The key is the ID of the member.
+	heard   time.Time             // The last update was at this time.
 }
 
 type remembered struct {
 	entry
 	until time.Time
-	ttl   time.Duration // of its announcements: the longest that was listed, up to the own LeaseDuration
+	ttl   time.Duration // ttl is the longest TTL that Redis has listed for the member, up to this member's LeaseDuration.
 }
 
 // update adds the entries that Redis has returned. Members are late if their last announcement was longer ago than gap. If the last
 // update was longer ago than gap, other members may not have reached Redis either. So their entries stay for another gap.
 //
-// If the clock of Redis is set back, the listed TTLs are too long until the next announcements. They count as longest at the most.
+// If the clock of Redis is set back, the listed TTLs are too long until the next announcements. So longest caps the TTL that decides
+// whether a member is late.
 func (m *memberCache) update(members []redlock.Member, now time.Time, gap, longest time.Duration) {
 	if now.Sub(m.heard) > gap {
 		for id, r := range m.members {

@@ -46,7 +46,7 @@ type Metrics struct {
 	dropped  prometheus.Counter
 
 	mu    sync.Mutex
-	names map[string]bool // at most Config.MaxNames, and Other
+	names map[string]bool // names holds at most Config.MaxNames names, and Other.
 }
 
 var (

@@ -8,22 +8,23 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// The values of the label "result" of an acquisition.
+// These are the values of the label "result" of an acquisition.
 const (
 	acquired  = "acquired"
-	contended = "contended" // somebody else has the lease
-	cancelled = "cancelled" // the caller's context, or the Manager, has ended
-	failed    = "failed"    // too few nodes answered, or the caller's fence floor is not known
+	contended = "contended" // Somebody else has the lease.
+	cancelled = "cancelled" // The caller's context, or the Manager, has ended.
+	failed    = "failed"    // Too few nodes answered, or the caller's fence floor is not known.
 )
 
-// Those of a release, which may also have failed: no majority has confirmed, and the lease is undone or left to expire.
+// These are the values of the label "result" of a release. Its result may also be failed: no majority has confirmed, and the lease is
+// undone or left to expire.
 const (
 	released   = "released"
-	incomplete = "incomplete" // a majority has confirmed, and some other node has not
-	gone       = "gone"       // a majority did not have the lease any more
+	incomplete = "incomplete" // A majority has confirmed, and some other node has not.
+	gone       = "gone"       // A majority did not have the lease any more.
 )
 
-// Observe is a redlock.Observer's.
+// Observe counts e in the metrics. It implements redlock.Observer.
 func (m *Metrics) Observe(e redlock.Event) {
 	m.dropped.Add(float64(e.Dropped))
 	name := m.nameOf(e.Key)
@@ -60,7 +61,7 @@ func (m *Metrics) nameOf(key string) []string {
 	if m.cfg.Name == nil {
 		return nil
 	}
-	name := strings.ToValidUTF8(m.cfg.Name(key), "\uFFFD") // a label must be, and a key need not
+	name := strings.ToValidUTF8(m.cfg.Name(key), "\uFFFD") // A label must be valid UTF-8, and a key need not be.
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.names[name] && len(m.names) >= m.cfg.MaxNames {

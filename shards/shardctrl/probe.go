@@ -14,7 +14,7 @@ import (
 // sends a request of its own through the queue, which Reconciler takes out again.
 
 const (
-	probeNamespace = "shardctrl:probe" // not a valid one
+	probeNamespace = "shardctrl:probe" // No real namespace can have this name.
 
 	// probeTimeout is the default CacheSyncTimeout. A reconciler around ours may swallow the probe.
 	probeTimeout = 2 * time.Minute

@@ -24,11 +24,11 @@ type Sharding struct {
 	shards int
 
 	mu      sync.Mutex
-	terms   map[int]*term // by shard, of those that this replica leads
+	terms   map[int]*term // Each shard that this replica leads has a term.
 	sources []*source
-	probes  map[reconcile.Request]chan struct{} // by Source, until its controller works
-	wraps   bool                                // Reconciler was called
-	reads   []func(context.Context) error       // one for every Source: it returns when the cache is filled
+	probes  map[reconcile.Request]chan struct{} // Each Source has a probe here until its controller works.
+	wraps   bool                                // Reconciler was called.
+	reads   []func(context.Context) error       // Each Source has a read, which returns when the cache is filled.
 }
 
 // New returns a Sharding, which leads nothing before it is started. An error names the field of cfg and its value. Config.Work must
@@ -58,8 +58,8 @@ type unelected struct{ *Sharding }
 
 func (unelected) NeedLeaderElection() bool { return false }
 
-// Start leads shards until ctx ends. It first waits until the controllers of all Sources have filled their caches, so that the replicas that lead now
-// continue until this one can reconcile. It returns the error of Member.Run.
+// Start leads shards until ctx ends. It first waits until the controllers of all Sources have filled their caches, so that the replicas
+// that lead now continue until this one can reconcile. It returns the error of Member.Run.
 func (s *Sharding) Start(ctx context.Context) error {
 	s.mu.Lock()
 	reads := slices.Clone(s.reads)
@@ -74,7 +74,7 @@ func (s *Sharding) Start(ctx context.Context) error {
 // term is one term of leading a shard.
 type term struct {
 	ctx     context.Context
-	running sync.WaitGroup // reconciliations; none is added once the term is no longer in Sharding.terms
+	running sync.WaitGroup // running counts the reconciliations. None is added once the term has left Sharding.terms.
 }
 
 // lead enables the reconciliation of a shard until ctx ends. It returns when the last reconciliation has returned.

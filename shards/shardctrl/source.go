@@ -78,13 +78,13 @@ func (s *Sharding) remove(src *source) {
 type source struct {
 	sharding *Sharding
 	reader   client.Reader
-	list     client.ObjectList // an empty list of the type
+	list     client.ObjectList // list stays empty, and gives the type of the objects.
 	opts     []client.ListOption
 	queue    workqueue.TypedRateLimitingInterface[reconcile.Request]
-	added    chan struct{} // holds a token when shards were added
+	added    chan struct{} // added holds a token when shards were added.
 
 	mu      sync.Mutex
-	pending map[int]bool // shards whose objects are to be enqueued
+	pending map[int]bool // The objects of these shards have yet to be enqueued.
 }
 
 // add adds a shard whose objects are to be enqueued.
@@ -124,13 +124,14 @@ func (src *source) run(ctx context.Context) {
 // retry calls read until it succeeds or ctx ends.
 func retry(ctx context.Context, read func(context.Context) error) {
 	backoff := wait.Backoff{Duration: 100 * time.Millisecond, Factor: 2, Steps: 8, Cap: 10 * time.Second}
+	// The retry fails only when ctx ends.
 	_ = backoff.DelayFunc().Until(ctx, true, true, func(ctx context.Context) (done bool, _ error) {
 		err := read(ctx)
 		if err != nil && ctx.Err() == nil {
 			log.FromContext(ctx).Error(err, "Objects of new shards cannot be listed; trying again")
 		}
 		return err == nil, nil
-	}) // an error is ctx's
+	})
 }
 
 // enqueue requests all objects of these shards.

@@ -8,7 +8,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
-// The reasons with which a script ends the entry of a holder that has written none.
+// A script ends an entry with one of these reasons if its holder has not ended it.
 const gone, expired = "gone", "expired"
 
 // certainty orders the copies of an entry: a node that has lost the lease may be wrong about its end.
@@ -60,7 +60,7 @@ func Merge(lists [][]wire.Entry, needed int, oldest int64) (terms []wire.Entry) 
 		return cmp.Compare(a.Start, b.Start)
 	})
 	for i := range len(terms) - 1 {
-		if e := &terms[i]; e.Reason == "" { // Redis has lost its end
+		if e := &terms[i]; e.Reason == "" { // Redis has lost the end of this term.
 			e.End, e.Reason = terms[i+1].Start, gone
 		}
 	}

@@ -82,7 +82,7 @@ func dependency(a, b *server) string {
 	if id := a.info.Server().RunID; id != "" && id == b.info.Server().RunID {
 		return "it is the same server as"
 	}
-	// Members may still list one that has left, so an ID that both list proves nothing.
+	// The members of a Cluster may still list a server that has left, so an ID that both list proves nothing.
 	if a.cluster != nil && b.cluster != nil && (a.cluster.members[b.cluster.id] || b.cluster.members[a.cluster.id]) {
 		return "it belongs to the same Redis Cluster as"
 	}

@@ -17,16 +17,16 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// maxQuestions is the largest number of commands for one server, including one for the topology of a Cluster, without those
-// that few servers get.
+// maxQuestions is the largest number of commands for one server. It includes one for the topology of a Cluster, but not the commands that
+// only a few servers get.
 const maxQuestions = 6
 
 // Inspection says which nodes to ask, and what their leases need.
 type Inspection struct {
 	Nodes   []transport.Client
-	Timeout time.Duration     // of each question
-	Spawn   func(func()) bool // starts a goroutine, or reports false
-	Logger  logr.Logger       // gets the questions that were refused
+	Timeout time.Duration     // Timeout applies to each question.
+	Spawn   func(func()) bool // Spawn starts a goroutine, or reports false.
+	Logger  logr.Logger       // Logger gets the questions that were refused.
 
 	NeedsPersistence bool
 	Volatile         bool
@@ -85,21 +85,22 @@ func (in *Inspection) inspectAll(ctx context.Context) []report {
 
 // server is the answers of one Redis server. An answer is empty if the server refused it.
 type server struct {
-	node int    // index of its node
-	addr string // "" if it is the only server of the node
-	err  error  // why it stopped answering
+	node int    // node is the index in Inspection.Nodes.
+	addr string // addr is empty unless the node is a Cluster or a Ring.
+	err  error  // err says why the server stopped answering.
 
-	info    wire.Info         // INFO
-	config  map[string]string // CONFIG GET
-	clock   *clock            // TIME
-	cluster *membership       // CLUSTER NODES
+	// These fields hold the answers to INFO, CONFIG GET, TIME and CLUSTER NODES, in that order.
+	info    wire.Info
+	config  map[string]string
+	clock   *clock
+	cluster *membership
 
-	scripts error // why scripts are forbidden, or nil
-	plain   bool  // the client does not support Clusters
-	wait    error // why WAIT is refused, if it is needed or could be
-	tooOld  bool  // it does not know SET with KEEPTTL
+	scripts error // scripts says why scripts are forbidden, or is nil.
+	plain   bool  // The client does not support Clusters.
+	wait    error // wait says why WAIT is refused. WAIT is tried only where it is needed or could be.
+	tooOld  bool  // The server does not know SET with KEEPTTL.
 
-	sentinel *redis.Options // of a client that asks Sentinel, or nil
+	sentinel *redis.Options // sentinel has the options of a client that asks Sentinel, and is nil for other clients.
 }
 
 // clock is how far a server's clock is ahead of localTime, plus or minus the margin.
@@ -125,11 +126,11 @@ func (in *Inspection) inspect(ctx context.Context, node int) ([]*server, error) 
 		return nil
 	}
 	switch n := in.Nodes[node].(type) {
-	case interface { // a Cluster: before ForEachShard, which includes replicas there
+	case interface { // A Cluster must match first, because its ForEachShard includes the replicas.
 		ForEachMaster(context.Context, func(context.Context, *redis.Client) error) error
 	}:
 		err = n.ForEachMaster(ctx, each)
-	case interface { // a Ring
+	case interface { // A Ring matches here.
 		ForEachShard(context.Context, func(context.Context, *redis.Client) error) error
 	}:
 		err = n.ForEachShard(ctx, each)
@@ -160,14 +161,14 @@ func (s *server) inspect(ctx context.Context, in *Inspection, c transport.Proces
 		s.info = wire.ParseInfo(info.Val())
 	}
 	if eval := redis.NewCmd(ctx, "EVAL", "return 1", 0); !put(eval) && transport.IsForbidden(eval.Err()) {
-		s.scripts = eval.Err() // other errors may come from a proxy, because there is no key
+		s.scripts = eval.Err() // Other errors may come from a proxy, because the command has no key.
 	}
-	if claimsOldVersion(s.info["redis_version"]) { // as Kvrocks does, which has all that scripts need
-		set := redis.NewCmd(ctx, "SET", "redlock:verify:"+wire.NewToken(), "", "XX", "KEEPTTL") // there is no such key to change
+	if claimsOldVersion(s.info["redis_version"]) { // Kvrocks claims an old version, but has all that scripts need.
+		set := redis.NewCmd(ctx, "SET", "redlock:verify:"+wire.NewToken(), "", "XX", "KEEPTTL") // There is no such key to change.
 		s.tooOld = !put(set) && redis.HasErrorPrefix(set.Err(), "syntax error")
 	}
 	if replicas := s.info.Replicas(); in.ReplicaAcks > 0 || replicas > 0 && s.hasFixedServers() {
-		wait := redis.NewCmd(ctx, "WAIT", min(replicas, 1), 1) // Kvrocks refuses 0, and Redis would wait for a missing replica
+		wait := redis.NewCmd(ctx, "WAIT", min(replicas, 1), 1) // Kvrocks refuses 0, and Redis would wait for a missing replica.
 		if !put(wait) && s.err == nil {
 			s.wait = wait.Err()
 		}
@@ -194,19 +195,21 @@ func (s *server) inspect(ctx context.Context, in *Inspection, c transport.Proces
 // hasFixedServers reports whether the server is a primary of Sentinel or of a Cluster.
 func (s *server) hasFixedServers() bool { return s.sentinel != nil || s.info.IsCluster() }
 
-// ask sends one command, and reports whether it succeeded. After a refusal other commands are sent; after any other error none.
+// ask sends one command, and reports whether it succeeded. After a refusal the server still gets the next commands. After any other error
+// it gets none.
 func (s *server) ask(ctx context.Context, in *Inspection, c transport.Processor, cmd redis.Cmder) bool {
 	if s.err != nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, in.Timeout)
 	defer cancel()
-	_ = c.Process(ctx, cmd) // the command carries the error
+	_ = c.Process(ctx, cmd) // The command carries the error.
 	err := cmd.Err()
 	switch {
 	case err == nil:
 		return true
-	case transport.IsReply(err) && !transport.IsUnavailable(err): // forbidden, or unknown to the server or a proxy
+	// The command is forbidden, or unknown to the server or a proxy.
+	case transport.IsReply(err) && !transport.IsUnavailable(err):
 		in.Logger.V(1).Info("Check skipped", "node", s.node, "address", s.addr, "command", cmd.Name(), "reason", err.Error())
 	default:
 		s.err = fmt.Errorf("%s failed: %w", strings.ToUpper(cmd.Name()), err)

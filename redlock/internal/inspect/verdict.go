@@ -50,7 +50,7 @@ func (s *server) judgeEviction(in *Inspection, v *Verdict) {
 	case policy == "volatile-ttl":
 		s.addTo(&v.Risks, "%s: they expire soonest, so a full server evicts them first, and each eviction ends the term; "+
 			"set noeviction, or give leases a Redis of their own", loss)
-	case strings.HasPrefix(policy, "volatile-"): // the record and the counter have no TTL
+	case strings.HasPrefix(policy, "volatile-"): // The record and the counter have no TTL, so this policy does not evict them.
 		s.recordCovered(v, loss+endsTerm, "the lock delay")
 	case in.Volatile:
 		s.recordCovered(v, loss+endsTerm, "Config.Volatile")

@@ -12,7 +12,7 @@ import (
 // Listing is the entry of a member on one node.
 type Listing struct {
 	ID       string
-	Number   uint64 // of the announcement
+	Number   uint64 // A member's later announcement has a higher number.
 	Metadata string
 	TTL      time.Duration
 }
@@ -20,8 +20,8 @@ type Listing struct {
 // Tally combines the lists of all nodes.
 type Tally struct {
 	votes  *quorum.Votes
-	latest map[string]Listing // by ID
-	listed map[string]int     // on how many nodes
+	latest map[string]Listing // Each ID has its latest announcement on any node.
+	listed map[string]int     // Each ID is listed on so many nodes.
 }
 
 // NewTally returns a Tally that counts in votes which nodes have answered.

@@ -35,9 +35,9 @@ func (ls *Listener) serve(ctx context.Context) (again bool) {
 	defer sub.Close()
 
 	receiver.Go(func() { receive(sub, messages, ended) })
-	pingTimer := time.NewTimer(pingInterval) // for the next ping, or for the answer to one
+	pingTimer := time.NewTimer(pingInterval) // The timer fires when a ping is due, or when its answer is overdue.
 	defer pingTimer.Stop()
-	retryTimer := time.NewTimer(maxRetryDelay) // for the channels that were refused
+	retryTimer := time.NewTimer(maxRetryDelay) // The timer fires when the refused channels are due for another SUBSCRIBE.
 	defer retryTimer.Stop()
 	retryTimer.Stop()
 	idleTimer := time.NewTimer(idleTimeout)
@@ -58,7 +58,7 @@ func (ls *Listener) serve(ctx context.Context) (again bool) {
 		case <-ls.watchesChanged:
 			subscribeTo, unsubscribeFrom := ls.nextChanges()
 			if len(subscribeTo) > 0 {
-				_ = sub.Subscribe(noReconnect, subscribeTo...) // after an error the receiver ends
+				_ = sub.Subscribe(noReconnect, subscribeTo...) // An error also ends the receiver, and so this loop.
 			}
 			if len(unsubscribeFrom) > 0 {
 				_ = sub.Unsubscribe(noReconnect, unsubscribeFrom...)
@@ -82,7 +82,8 @@ func (ls *Listener) serve(ctx context.Context) (again bool) {
 				return true
 			}
 		case <-retryTimer.C:
-			for _, c := range ls.retryRefused() { // each with its own command: a forbidden one must not affect the others
+			// Each channel gets its own command, so that a forbidden channel does not affect the others.
+			for _, c := range ls.retryRefused() {
 				_ = sub.Subscribe(noReconnect, c)
 			}
 		case <-ls.checkRequested:
@@ -104,13 +105,13 @@ func (ls *Listener) serve(ctx context.Context) (again bool) {
 	}
 }
 
-// subscribe returns a subscription to channels, or nil. If it could not be made, its first use fails.
+// subscribe returns a subscription to channels, or nil. If the client cannot subscribe now, the first use of the subscription fails.
 func subscribe(ctx context.Context, node subscriber, channels []string) (sub *redis.PubSub) {
 	if len(channels) == 0 {
 		return nil
 	}
 	defer func() {
-		if recover() != nil { // a Ring behind another client panics when all its shards are down
+		if recover() != nil { // A Ring behind another client panics when all its shards are down.
 			sub = nil
 		}
 	}()

@@ -18,8 +18,8 @@ const (
 	// at the end of a TTL.
 	pingInterval = 2 * time.Minute
 
-	// minRetryDelay and maxRetryDelay are the limits of the time before a subscription that failed, was refused, or did
-	// not last is made again. It doubles each time. Meanwhile waiters poll.
+	// A subscription that failed, was refused, or did not last is made again after a delay, which doubles each time from minRetryDelay up
+	// to maxRetryDelay. Meanwhile waiters poll.
 	minRetryDelay = 200 * time.Millisecond
 	maxRetryDelay = time.Minute
 
@@ -34,24 +34,26 @@ const (
 	stableAfter = 10 * time.Second
 )
 
-// Listener has the subscription connection to a node, which all Watches share. Its goroutine runs while there are any.
-// It subscribes to the channels that are watched, and unsubscribes from the others.
+// Listener has the subscription connection to a node, which all Watches share. Its goroutine runs while there are Watches. It subscribes to
+// the channels that are watched, and unsubscribes from the others.
 type Listener struct {
-	ctx     context.Context      // ends the goroutine
-	client  subscriber           // nil if the client cannot subscribe
-	index   int                  // of the node
-	timeout func() time.Duration // of a ping
+	ctx     context.Context      // The goroutine ends with ctx.
+	client  subscriber           // client is nil if the node's client cannot subscribe.
+	index   int                  // index identifies the node to a Watch.
+	timeout func() time.Duration // timeout returns how long the answer to a ping may take.
 	spawn   func(func()) bool
 
-	watchesChanged chan struct{} // holds a token when the watches have changed
-	checkRequested chan struct{} // holds a token when the connection has to be checked
-	nodeRecovered  chan struct{} // holds a token when the node answers commands again
+	// Each of these channels holds a token after the event that it is named for.
+	watchesChanged chan struct{}
+	checkRequested chan struct{}
+	nodeRecovered  chan struct{} // The node answers commands again.
 
+	// mu guards the fields below. The keys of the maps are the names of channels.
 	mu          sync.Mutex
-	watches     map[string][]*Watch      // by channel
-	changed     map[string]struct{}      // channels whose watches have changed since nextChanges
-	channels    map[string]*subscription // on this connection
-	unconfirmed [][]string               // channels of the SUBSCRIBE commands that are not fully answered, in order
+	watches     map[string][]*Watch
+	changed     map[string]struct{}      // The watches of these channels have changed since nextChanges.
+	channels    map[string]*subscription // The subscriptions belong to the current connection.
+	unconfirmed [][]string               // Each SUBSCRIBE that is not fully answered has its channels here, the oldest first.
 	running     bool
 }
 
@@ -62,7 +64,7 @@ type subscriber interface {
 // NewListener returns the Listener of the node with this index. It starts its goroutine with spawn.
 func NewListener(ctx context.Context, client transport.Client, index int, timeout func() time.Duration, spawn func(func()) bool) *Listener {
 	s, _ := client.(subscriber)
-	if _, ok := client.(*redis.Ring); ok { // it may have the channel on another shard than the lease
+	if _, ok := client.(*redis.Ring); ok { // A Ring may have the channel on another shard than the lease.
 		s = nil
 	}
 	return &Listener{
@@ -120,7 +122,7 @@ func (ls *Listener) RequestCheck() { signal(ls.checkRequested) }
 // has grown during the outage.
 func (ls *Listener) OnRecovery() { signal(ls.nodeRecovered) }
 
-// signal puts a token into c, which has room for one, unless it holds one.
+// signal puts a token into c, unless c holds a token already. c must have a capacity of one.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

@@ -30,7 +30,7 @@ func hasSwitchedServer(before, now redis.PoolStats) bool {
 // virtual time would take millions of them.
 type poolPace struct {
 	uses     uint32
-	readings int // in a row that have found the same uses
+	readings int // So many readings in a row have found the same number of uses.
 }
 
 const (

@@ -8,10 +8,10 @@ import (
 
 // subscription is the state of one channel on the connection.
 type subscription struct {
-	pending   int  // SUBSCRIBE commands that are not answered
-	confirmed bool // the last of them is confirmed
-	dropped   bool // there are no watches any more
-	refused   bool // it is subscribed to again after a delay
+	pending   int  // So many SUBSCRIBE commands are not answered yet.
+	confirmed bool // The server has confirmed the last SUBSCRIBE.
+	dropped   bool // The channel has no watches any more.
+	refused   bool // The server has refused the last SUBSCRIBE, which is sent again after a delay.
 }
 
 func (ls *Listener) isUnwatched() bool {

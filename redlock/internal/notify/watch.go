@@ -10,10 +10,10 @@ import (
 type Watch struct {
 	channel  string
 	changed  chan struct{}
-	onChange func(Notices) // takes the place of changed
+	onChange func(Notices) // If onChange is set, it is called instead of a signal on changed.
 
 	mu            sync.Mutex
-	nodes         []notice // by node
+	nodes         []notice // Each node has its notices at its index.
 	mayHaveMissed bool
 }
 
@@ -28,11 +28,11 @@ const (
 
 // Notices is what a Watch has heard since Clear.
 type Notices struct {
-	Subscribed     bool // to a majority of the nodes, so that no release is missed
-	MayHaveMissed  bool // a release, before that
+	Subscribed     bool // A majority of the nodes has confirmed the subscription, so no release is missed.
+	MayHaveMissed  bool // The subscription has reached a majority since Clear, so a release before that may have been missed.
 	ReleasedOnSome bool
-	Released       bool // on a majority
-	Replaced       bool // the metadata, on a majority
+	Released       bool // A majority of the nodes has published a release.
+	Replaced       bool // A majority of the nodes has published that the metadata was replaced.
 }
 
 // NewWatch returns a Watch for the Listeners of so many nodes.

@@ -26,18 +26,18 @@ func Validity(ttl, elapsed time.Duration, factor float64) time.Duration {
 type Verdict int
 
 const (
-	Undecided Verdict = iota // it depends on the answers to come
-	Granted                  // a majority said yes
-	Refused                  // no majority can say yes: too many nodes refused
-	Unknown                  // no majority can say yes: too many nodes failed
+	Undecided Verdict = iota // The result depends on the answers to come.
+	Granted                  // A majority said yes.
+	Refused                  // No majority can say yes, because too many nodes refused.
+	Unknown                  // No majority can say yes, because too many nodes failed.
 )
 
 // Tally counts the answers of a phase.
 type Tally struct {
-	Size    int // number of nodes
-	Granted int // executed the command, and said yes
-	Refused int // executed it, and said no
-	Failed  int // did not execute it, or may not have
+	Size    int // Size is the number of all nodes.
+	Granted int // So many nodes executed the command, and said yes.
+	Refused int // So many nodes executed the command, and said no.
+	Failed  int // So many nodes did not execute the command, or may not have.
 }
 
 func (t Tally) Pending() int { return t.Size - t.Granted - t.Refused - t.Failed }

@@ -11,9 +11,9 @@ type Votes struct {
 // Vote is the answer of one node.
 type Vote struct {
 	Answered bool
-	Denied   bool          // it executed the command, and the answer is no
-	Err      error         // it did not execute the command, or may not have
-	TTL      time.Duration // of the key there, if it denied and said so
+	Denied   bool          // The node executed the command, and said no.
+	Err      error         // With an error, the node did not execute the command, or may not have.
+	TTL      time.Duration // A node that denies may report this TTL of its key.
 }
 
 func (v *Votes) Init(nodes int) {

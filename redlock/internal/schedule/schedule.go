@@ -15,15 +15,15 @@ type Schedule struct {
 	mu      sync.Mutex
 	entries entryHeap
 	timer   *time.Timer
-	timerAt time.Time // when the timer fires; zero if it is not set
+	timerAt time.Time // The timer fires at this time, which is zero if the timer is not set.
 	last    boottime.Instant
 }
 
 // Entry is an entry of a schedule. Its owner sets the handler, and no other field.
 type Entry struct {
 	Handler  Handler
-	slack    time.Duration // how much earlier it may be called, together with others
-	position int           // in the heap, from 1; 0 if it is not there
+	slack    time.Duration // The handler may be called this much earlier, together with others.
+	position int           // The position in the heap counts from 1, and is 0 outside the heap.
 }
 
 // Handler is called when its entry is due, and has left the schedule. It must not block, because other handlers
@@ -105,7 +105,7 @@ func (s *Schedule) fire() {
 	s.timerAt = time.Time{}
 	s.arm()
 	s.mu.Unlock()
-	var later []func() // the loss of a lease must not wait until the commands for others are made
+	var later []func() // The loss of a lease must not wait until the commands for other leases are made.
 	for _, h := range due {
 		if then := h.OnDue(); then != nil {
 			later = append(later, then)

@@ -13,18 +13,19 @@ import (
 
 // Command is one command for one node. Set its fields, give it its text with SetNX, CallScript or Plain, and submit it.
 type Command struct {
-	Ctx        context.Context // the caller's: the hooks of the client see its values
-	Node       int             // index of the node, for the Handler
+	Ctx        context.Context // The hooks of the client see the values of the caller's context.
+	Node       int             // The Handler learns the index of the node from this field.
 	Handler    Handler
-	SendBefore time.Time // it is not sent after this time; zero: no limit
+	SendBefore time.Time // The command is not sent after this time. Zero means no limit.
 
-	// Again sees each reply before the Handler. If it gives the command a new text and reports true, that is sent instead. May be nil.
+	// Again, if set, sees each reply before the Handler. If it gives the command a new text and reports true, the command is sent again,
+	// and the Handler does not get this reply.
 	Again func(c *Command, value wire.Reply, err error) bool
 
-	Urgent     bool // a renewal or a release: it goes before acquisitions
-	Retryable  bool // a read: it may be sent again after any error of its connection
-	Replicated bool // it waits for Options.ReplicaAcks: see Unconfirmed
-	NeedsInfo  bool // it is a script whose last argument is wire.AskInfo
+	Urgent     bool // The command, such as a renewal or a release, goes before those that are not urgent.
+	Retryable  bool // The command, such as a read, may be sent again after any error that breaks its connection.
+	Replicated bool // The command waits for Options.ReplicaAcks replicas. Unconfirmed returns the result.
+	NeedsInfo  bool // The command is a script whose last argument is wire.AskInfo.
 
 	form    form
 	asksTTL bool
@@ -37,11 +38,11 @@ type Command struct {
 	unconfirmed error
 
 	mu        sync.Mutex
-	withdrawn bool // it will never be sent
+	withdrawn bool // The command will never be sent.
 	isLast    bool // StopRepeats was called.
 
 	repeats, maxRepeats uint8     // The sender counts the repeats after broken connections, and writes repeats under mu.
-	sent                time.Time // zero: not sent yet, or to be sent again
+	sent                time.Time // The time is zero while the command waits to be sent, unless an earlier copy may have been executed.
 }
 
 // Handler gets the reply to a command. OnReply is called once: with the answer, with an error, or with errNotSent
@@ -94,7 +95,7 @@ func (c *Command) Withdraw() bool {
 	return c.withdrawn
 }
 
-// sentAt returns when c was sent; the zero Time if it has not been.
+// sentAt returns when c was sent, or the zero Time if it has not been sent.
 func (c *Command) sentAt() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -135,7 +136,7 @@ var (
 	ErrWithdrawn = errors.Join(errNotSent, errors.New("withdrawn before its turn came"))
 )
 
-// LastSent returns when the last of the commands was sent; the zero Time if none was.
+// LastSent returns when the last of the commands was sent, or the zero Time if none was sent.
 func LastSent(commands []Command) (last time.Time) {
 	for i := range commands {
 		if at := commands[i].sentAt(); at.After(last) {

@@ -58,7 +58,7 @@ type replyError string
 func (e replyError) Error() string { return string(e) }
 func (replyError) RedisError()     {}
 
-// errRedirected replaces the MOVED with which a Cluster client gives up. Unlike that of another client, it does not last.
+// errRedirected replaces the MOVED with which a Cluster client gives up. MOVED is permanent for other clients, but not for this one.
 var errRedirected = replyError("TRYAGAIN the primaries of the Cluster redirected the command too often: the slot is being moved")
 
 // NotExecuted reports whether err proves that the node never executes the command. After any other error it may: the reply may
@@ -128,7 +128,8 @@ func IsForbidden(err error) bool {
 	return hasCode(err, "NOPERM") || hasCode(err, "ERR unknown command") || isForbiddenInScript(err)
 }
 
-// forbiddenInScript has what Redis 6, 7.0, later versions and Valkey say when a script calls such a command. It has no code.
+// forbiddenInScript has what Redis 6, 7.0, later versions and Valkey say when a script calls a forbidden command. These errors have no code
+// of their own.
 var forbiddenInScript = []string{"The user executing the script", "ACL failure in script", "command called from"}
 
 func isForbiddenInScript(err error) bool {

@@ -69,8 +69,8 @@ func (s *sender) execute(commands []*Command, inReserve bool) {
 	}
 }
 
-// executeAndCheck is execute with questions behind the commands: whether the replicas have them, if waits is set, and whether the
-// server is still that of told, unless it is "".
+// executeAndCheck is execute with checks behind the commands. If waits is set, it asks whether the replicas have the commands. Unless told
+// is "", it asks whether the server still has that identity.
 func (s *sender) executeAndCheck(ctx context.Context, commands []*Command, waits bool, told string) {
 	pipe, err := s.pipelineToServer()
 	if err != nil {
@@ -97,7 +97,7 @@ func (s *sender) executeAndCheck(ctx context.Context, commands []*Command, waits
 		if c.Replicated {
 			c.unconfirmed = unconfirmed
 		}
-		if changed && c.NeedsInfo { // the script may have missed a failover
+		if changed && c.NeedsInfo { // The script may have missed a failover.
 			c.unconfirmed = errServerChanged
 		}
 		s.complete(c, batchErr)
@@ -163,12 +163,13 @@ func (s *sender) executeOne(ctx context.Context, node Processor, c *Command) {
 	s.complete(c, err)
 }
 
-// complete passes on the reply to c, or sends c again: a script that the server does not know, in full; one that may not call
-// INFO, with its answer; a command whose connection broke, over another one. The error is that of the whole batch.
+// complete passes on the reply to c, or sends c again. A script that the server does not know is sent in full. A script that may not call
+// INFO is sent with the answer to INFO. A command whose connection broke is sent over another connection. batchErr is the error of the
+// whole batch.
 func (s *sender) complete(c *Command, batchErr error) {
 	v, err := c.cmd.Result()
 	if err == nil && v == nil {
-		err = batchErr // a hook of the client ended the batch without an answer
+		err = batchErr // A hook of the client may have ended the batch without an answer.
 	}
 	switch {
 	case c.form == byDigest && hasCode(err, "NOSCRIPT"):
@@ -225,7 +226,7 @@ type sendContexts struct {
 
 	mu        sync.Mutex
 	shared    context.Context
-	cancel    context.CancelFunc // of shared; never called, because shared has a timeout
+	cancel    context.CancelFunc // cancel belongs to shared. It is never called, because shared has a timeout.
 	createdAt time.Time
 }
 

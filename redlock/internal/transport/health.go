@@ -8,8 +8,12 @@ import (
 
 // health records how a node answers.
 type health struct {
-	silentSince atomic.Pointer[time.Time] // nil if it owes no answer, and the zero Time if its last command failed
-	slowest     atomic.Int64              // the longest recent round trip; each later one halves it
+	// silentSince is when the node began to owe an answer. It is nil if the node owes none, and the zero Time if the last command failed
+	// without an answer.
+	silentSince atomic.Pointer[time.Time]
+
+	// slowest is the longest recent round trip, in nanoseconds. Each later round trip halves it.
+	slowest atomic.Int64
 }
 
 const (
@@ -30,8 +34,8 @@ func (h *health) recordRoundTrip(sent time.Time, err error) {
 	h.slowest.Store(int64(slowest))
 }
 
-// AnswerTimeout returns how long a caller should wait for an answer. Only a slow answer makes it longer than the Timeout, so a silent
-// node is given up as soon as ever.
+// AnswerTimeout returns how long a caller should wait for an answer. Only a slow answer makes that time longer than the Timeout: silence
+// does not.
 func (n *Node) AnswerTimeout() time.Duration {
 	slowest := time.Duration(n.health.slowest.Load())
 	if slowest < n.Timeout/2 {

@@ -12,7 +12,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
-// This file tells scripts which server they run on, where they may not call INFO themselves, as on Redis Cloud.
+// This file tells scripts which server they run on if they may not call INFO themselves, as on Redis Cloud.
 
 // infoInterval is for how long a node is not asked for INFO in a way that it has refused. Each refusal is an entry in the ACL log.
 const infoInterval = 10 * time.Minute
@@ -23,7 +23,7 @@ var identityFields = []string{"run_id", "master_replid", "second_repl_offset", "
 // infoRefusal records that a node has refused INFO in a script.
 type infoRefusal struct {
 	at      time.Time
-	outside error // why it cannot be asked outside either, or nil
+	outside error // outside says why INFO cannot be sent outside a script either, or is nil.
 }
 
 var (
@@ -57,8 +57,8 @@ func (n *Node) ForbidsInfo() bool {
 	return r != nil && IsNoPermission(r.outside)
 }
 
-// tellInfo completes the commands that need INFO. It returns what it has told them, which must still hold after they have run; ""
-// if it has not asked. After an error they must not be sent.
+// tellInfo completes the commands that need INFO. It returns the identity of the server that it has told them, or "" if it has told them
+// none. The identity must still hold after they have run. After an error the commands must not be sent.
 func (s *sender) tellInfo(ctx context.Context, commands []*Command) (told string, err error) {
 	r := s.refusedInfo()
 	if r == nil || !slices.ContainsFunc(commands, func(c *Command) bool { return c.NeedsInfo }) {
@@ -102,7 +102,7 @@ func (s *sender) ask(ctx context.Context, args ...wire.Arg) *redis.Cmd {
 		return redis.NewCmdResult(nil, err)
 	}
 	cmd := appendCommand(ctx, pipe, args...)
-	_, _ = pipe.Exec(ctx) // the command has the error
+	_, _ = pipe.Exec(ctx) // The command carries the error.
 	return cmd
 }
 
@@ -112,7 +112,7 @@ func identityIn(info *redis.Cmd) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	identity := "#\n" // never empty
+	identity := "#\n" // The identity is never empty, because "" means that there is none.
 	for line := range strings.Lines(text) {
 		if name, _, _ := strings.Cut(line, ":"); slices.Contains(identityFields, name) {
 			identity += line

@@ -32,20 +32,20 @@ type autoPipeliner interface{ IsBlocking() bool }
 
 // Options are what a Node needs of its owner. None of the functions may block.
 type Options struct {
-	Timeout     time.Duration     // of a command
-	ReplicaAcks int               // for Replicated commands; see CanWait
-	Closing     context.Context   // ends when idle goroutines have to end
-	Spawn       func(func()) bool // starts a goroutine, or reports false
-	ErrClosed   error             // why Spawn reports false
-	OnNoAnswer  func()            // called when a command got no answer
-	OnRecovery  func()            // called for the first answer after that
+	Timeout     time.Duration     // Timeout applies to each command.
+	ReplicaAcks int               // Replicated commands wait for so many replicas, which needs CanWait.
+	Closing     context.Context   // Idle goroutines end with this context.
+	Spawn       func(func()) bool // Spawn starts a goroutine, or reports false.
+	ErrClosed   error             // ErrClosed says why Spawn reports false.
+	OnNoAnswer  func()            // OnNoAnswer is called when a command got no answer.
+	OnRecovery  func()            // OnRecovery is called for the first answer, and for the first after each failure to answer.
 }
 
 // Node is one logical Redis. It is safe for concurrent use.
 type Node struct {
 	Options
 	client   Client
-	cluster  clusterClient // nil for other clients
+	cluster  clusterClient // cluster is nil unless client is a Cluster client.
 	contexts *sendContexts
 	sender   *sender
 	health   health
@@ -54,7 +54,7 @@ type Node struct {
 	infoRefusal atomic.Pointer[infoRefusal]
 
 	mu      sync.Mutex
-	senders map[*redis.Client]*sender // of a Cluster, by primary
+	senders map[*redis.Client]*sender // Each primary of a Cluster has its own sender.
 }
 
 // New returns a Node that uses client.
@@ -95,8 +95,8 @@ func (n *Node) route(key string) *sender {
 // IsCluster reports whether the node has several primaries.
 func (n *Node) IsCluster() bool { return n.cluster != nil }
 
-// PrimaryOf returns the primary of a Cluster that has key; nil if it is unknown, and for other nodes. The client may have to ask
-// the Cluster for its slots.
+// PrimaryOf returns the primary of a Cluster that has key. It returns nil if the primary is unknown, or if the node is not a Cluster. The
+// client may have to ask the Cluster for its slots.
 func (n *Node) PrimaryOf(key string) (primary *redis.Client) {
 	if n.cluster != nil {
 		primary, _ = n.cluster.MasterForKey(n.contexts.forBatch(nil), key)
@@ -143,7 +143,7 @@ func (n *Node) senderFor(key string) *sender {
 	defer n.mu.Unlock()
 	s := n.senders[primary]
 	if s == nil {
-		if n.senders == nil || len(n.senders) > 1000 { // most are of primaries that have left the Cluster
+		if n.senders == nil || len(n.senders) > 1000 { // Most of so many senders belong to primaries that have left the Cluster.
 			n.senders = make(map[*redis.Client]*sender)
 		}
 		s = n.newSender()

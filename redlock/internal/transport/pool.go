@@ -37,7 +37,7 @@ func (s *sender) takeRepeat(c *Command, err error) bool {
 // poolOwner is a client that counts its connections. A wrapper that embeds a client of go-redis is one too.
 type poolOwner interface{ PoolStats() *redis.PoolStats }
 
-// idleConnections counts them in the two pools of the client, up to maxStale.
+// idleConnections counts the idle connections in each of the two pools of the client, up to maxStale.
 func (s *sender) idleConnections() (single, pipelined uint32) {
 	owner, isKnown := s.client.(poolOwner)
 	if s.pooled != nil {
@@ -63,13 +63,14 @@ func PipelinePool(stats redis.PoolStats) redis.PoolStats {
 // primary. The client has no method for it, but closes a connection for which it cannot encode a command. Nothing is sent.
 func (s *sender) discardIdle() {
 	if s.pooled == nil || s.IsCluster() || IsSentinel(s.pooled.Options()) {
-		return // Cluster and Sentinel clients learn of a new primary
+		return // Cluster and Sentinel clients learn of a new primary by themselves.
 	}
 	now, last := time.Now(), s.discarded.Load()
 	if last != nil && now.Sub(*last) < discardInterval || !s.discarded.CompareAndSwap(last, &now) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(s.contexts.parent, s.Timeout/4) // a reply waits, and an empty pool would dial
+	// The timeout is short, because a reply waits for this function, and an empty pool would dial.
+	ctx, cancel := context.WithTimeout(s.contexts.parent, s.Timeout/4)
 	defer cancel()
 	single, pipelined := s.idleConnections()
 	for range single {

@@ -23,8 +23,8 @@ func CanWait(client Client) bool {
 	}
 }
 
-// Unconfirmed returns why too few replicas have confirmed a Replicated command that was answered, or why one that
-// NeedsInfo may have been told of another server; otherwise nil. nil proves nothing for a command that wrote nothing.
+// Unconfirmed returns why too few replicas have confirmed a Replicated command that was answered, or why a command that NeedsInfo may have
+// been told of another server. Otherwise it returns nil, which proves nothing for a command that wrote nothing.
 func (c *Command) Unconfirmed() error { return c.unconfirmed }
 
 // appendWait adds one WAIT behind the commands of pipe: the timeouts of several would add up. When they have run, the result says why

@@ -10,8 +10,8 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// The path of a command to its node: it is queued, and sent with all others that are queued at that moment, in one
-// round trip. A command that finds the node idle is sent at once.
+// This file queues commands. A command is sent with all others that are queued at that moment, in one round trip. A command that finds the
+// node idle is sent at once.
 
 const (
 	// maxBatch bounds the commands of one round trip: a server executes that many in a few milliseconds.
@@ -30,7 +30,7 @@ const (
 	// a silent server, some can always look for its successor.
 	reserve = 4
 
-	// maxInFlightUnbatched is the same bound for a client that batches commands, and so gets each alone.
+	// maxInFlightUnbatched replaces maxInFlight for a client that batches commands itself, and so gets each command alone.
 	maxInFlightUnbatched = 1 << 12
 
 	// idleSenderTimeout is how long a goroutine that has sent everything waits for more.
@@ -39,8 +39,8 @@ const (
 	// minSpacing is the least time between the starts of two batches in flight.
 	minSpacing = 500 * time.Microsecond
 
-	// fastSpacing replaces it where a round trip takes less than minSpacing. There the next batch starts when the last
-	// one is answered, so a timer for every command would cost more than it saves.
+	// fastSpacing replaces minSpacing where a round trip takes less than minSpacing. There the next batch starts when the last one is
+	// answered, so a timer for every command would cost more than it saves.
 	fastSpacing = 5 * time.Millisecond
 
 	// batchesPerRoundTrip is how many batches are in flight at once on a slow link, so that no command waits long.
@@ -51,30 +51,30 @@ const (
 // sender sends commands to one node, or to one primary of a Cluster. It is safe for concurrent use.
 type sender struct {
 	*Node
-	primary       *redis.Client // of a Cluster; nil if it is unknown, and for other nodes
-	pooled        *redis.Client // whose connections the commands use; nil if it is unknown
-	capacity      int           // batches in flight
-	maxBatch      int           // commands in a batch
-	maxSpacing    time.Duration // between the starts of two batches, while fewer than capacity are in flight
-	clientBatches bool          // every command is sent alone, because the client batches them
+	primary       *redis.Client // The commands go to this primary of a Cluster. It is nil if it is unknown, and outside a Cluster.
+	pooled        *redis.Client // The commands use the connections of this client. It is nil if it is unknown.
+	capacity      int           // At most so many batches are in flight.
+	maxBatch      int           // A batch has at most so many commands.
+	maxSpacing    time.Duration // While fewer than capacity are in flight, the next batch waits at most this long after the last.
+	clientBatches bool          // Every command is sent alone, because the client batches them.
 
-	last     atomic.Int32 // what became of the last command: 0 before the first, then answered or unanswered
-	batching atomic.Bool  // the last batch had more than one command
+	last     atomic.Int32 // The last command was answered or unanswered. The value is 0 before the first result.
+	batching atomic.Bool  // The last batch had more than one command.
 
-	discarded atomic.Pointer[time.Time] // when discardIdle last ran
+	discarded atomic.Pointer[time.Time] // discardIdle last closed connections at this time.
 
-	sendBatchesFunc func() // sendBatches, as a value
+	sendBatchesFunc func() // The method value of sendBatches is made once, and not for every goroutine.
 
 	mu        sync.Mutex
 	urgent    commandQueue
 	ordinary  commandQueue
 	inFlight  int
 	lastStart time.Time
-	roundTrip time.Duration // average of the batches that were answered
-	timer     *time.Timer   // set while a batch waits for its start
-	idle      bool          // a goroutine waits for more commands
-	more      chan bool     // true: there are more; false: the idle goroutine ends
-	idleTimer *time.Timer   // set while a goroutine may be idle
+	roundTrip time.Duration // roundTrip is a moving average over the batches that were answered.
+	timer     *time.Timer   // timer is set while a batch waits for its start.
+	idle      bool          // A goroutine waits for more commands.
+	more      chan bool     // The idle goroutine receives true if there are more commands, and false if it must end.
+	idleTimer *time.Timer   // idleTimer is set while a goroutine may be idle.
 }
 
 const answered, unanswered = 1, 2
@@ -112,7 +112,7 @@ func (s *sender) startIfDue() {
 		return
 	}
 	if s.inFlight >= s.capacity || s.timer != nil {
-		return // the next batch starts when one is answered, or when the timer fires
+		return // The next batch starts when a batch is answered, or when the timer fires.
 	}
 	usual := min(batchesPerRoundTrip, s.capacity)
 	spacing := max(minSpacing, s.roundTrip/time.Duration(usual))
@@ -171,7 +171,7 @@ type batch struct {
 	rejected []rejection
 	sent     time.Time
 
-	inReserve bool // see reserve
+	inReserve bool // The batch belongs to the reserve, so it does not wait for a late answer.
 }
 
 // rejection is a command that must not be sent any more.
@@ -185,7 +185,7 @@ type rejection struct {
 func (s *sender) next(b *batch) bool {
 	now := time.Now()
 	if s.batching.Load() {
-		runtime.Gosched() // the callers that have just been answered may have more to send
+		runtime.Gosched() // The callers that have just been answered may have more to send.
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -209,7 +209,7 @@ func (s *sender) next(b *batch) bool {
 	}
 	s.lastStart, b.inReserve = b.sent, s.inFlight > max(s.capacity-reserve, 1)
 	s.batching.Store(len(b.commands) > 1)
-	if s.queued() > 0 && !s.clientBatches { // more than one batch can carry
+	if s.queued() > 0 && !s.clientBatches { // More commands were queued than one batch can carry.
 		s.startIfDue()
 	}
 	return true
@@ -268,13 +268,13 @@ func (s *sender) popAll() (all []*Command) {
 // commandQueue is a queue that reuses its memory.
 type commandQueue struct {
 	items []*Command
-	head  int // items before it have been taken
+	head  int // The items before this index have been taken.
 }
 
 func (q *commandQueue) len() int { return len(q.items) - q.head }
 
 func (q *commandQueue) push(c *Command) {
-	if len(q.items) == cap(q.items) && q.head > len(q.items)/2 { // a busy queue is never empty
+	if len(q.items) == cap(q.items) && q.head > len(q.items)/2 { // A busy queue is never empty, so pop never resets it.
 		n := copy(q.items, q.items[q.head:])
 		clear(q.items[n:])
 		q.items, q.head = q.items[:n], 0

@@ -12,8 +12,8 @@ import (
 // Config is what the contender's Manager says about its Redis.
 type Config struct {
 	Nodes         int
-	Volatile      bool // a node may have forgotten everything
-	NeedsReplicas bool // a write counts only if replicas confirm it
+	Volatile      bool // A node may have forgotten everything.
+	NeedsReplicas bool // A write counts only if replicas confirm it.
 }
 
 // Memory is what a contender has seen. It is safe for concurrent use.
@@ -21,20 +21,20 @@ type Memory struct {
 	cfg Config
 
 	mu      sync.Mutex
-	known   uint64        // the highest fencing token
-	heard   uint64        // see RecordLease
-	lastTTL time.Duration // of the last term
+	known   uint64        // known is the highest token that RecordToken got.
+	heard   uint64        // heard is the highest bound that RecordLease got.
+	lastTTL time.Duration // lastTTL is the TTL of the last term.
 	nodes   []node
 }
 
 // node is what the contender has seen on one node.
 type node struct {
 	counter         uint64
-	replID          string // of the server that had this counter last
+	replID          string // replID identifies the server that last reported this counter.
 	expect          wire.Expectation
 	confirmedReplID string
 
-	recordForbidden, historyForbidden time.Time // when the user was last refused them
+	recordForbidden, historyForbidden time.Time // The node last refused these keys to the user at these times.
 }
 
 func New(cfg Config) *Memory { return &Memory{cfg: cfg, nodes: make([]node, cfg.Nodes)} }
@@ -107,7 +107,7 @@ func (m *Memory) Evidence(i int, ttl time.Duration) wire.Evidence {
 	return e
 }
 
-// Keys is how many keys a script gets, of: lease, counter, record, timer, history.
+// Keys is how many keys a script gets. Their order is lease, counter, record, timer, history.
 type Keys int
 
 const (
