@@ -94,7 +94,8 @@ func (l *Lock) acquireOnce(ctx context.Context, askTTL bool, last error) error {
 	defer l.opts.witness.leave()
 	floor = max(floor, l.m.clockFloor())
 	m, valid := l.m, l.m.Validity(l.opts.expiry)
-	t := &term{l: l, lease: newLease(l, len(m.peers)), from: boottime.Now()} // before the first send
+	// The validity counts from before the first command is sent.
+	t := &term{l: l, lease: newLease(l, len(m.peers)), from: boottime.Now()}
 	a := l.sendAcquisition(ctx, t, floor, askTTL)
 	v, err := a.collect(ctx, l.acquisitionTime())
 	if err == nil && v.Verdict() == quorum.Granted && l.byAgreement() {
@@ -140,7 +141,7 @@ func (l *Lock) rollBack(ctx context.Context, attempt *acquisition, v *votes) *Qu
 	ls, late := attempt.t.lease, v.Verdict() == quorum.Granted
 	checkType := l.opts.bare() && (!l.m.leaseKeys.has(l.key) || v.HeldFor() == MaxTTL)
 	if checkType {
-		ls.ignoreRefusals() // a refused SET NX does not tell whether the key has another type
+		ls.ignoreRefusals() // A refused SET NX does not tell whether the key has another type.
 	}
 	awaited := make(map[int]bool)
 	for i, n := range v.Nodes {
@@ -203,10 +204,10 @@ func (l *Lock) fenceFloor(ctx context.Context) (uint64, error) {
 	if l.opts.fenceFloor == nil {
 		return last, nil
 	}
-	bounded, cancel := context.WithTimeout(ctx, l.opts.expiry) // other Locks may be waiting behind this one
+	bounded, cancel := context.WithTimeout(ctx, l.opts.expiry) // Other Locks may be waiting behind this one.
 	defer cancel()
 	floor, err := l.opts.fenceFloor(bounded)
-	if isContextError(err) && ctx.Err() == nil { // %v: callers would take it for the end of their own context
+	if isContextError(err) && ctx.Err() == nil { // The error is not wrapped: callers would take it for the end of their own context.
 		err = fmt.Errorf("no result within %v, the TTL of the lease: %v", l.opts.expiry, err)
 	}
 	if err != nil {
@@ -231,7 +232,7 @@ func isContextError(err error) bool {
 func isFinal(err error) bool {
 	var q *QuorumError
 	if !errors.As(err, &q) || isContextError(err) {
-		return true // from ctx, the Manager, or the function of WithFenceFloor
+		return true // The error comes from ctx, the Manager, or the function of WithFenceFloor.
 	}
 	bad := 0
 	for _, e := range q.NodeErrors {
@@ -258,7 +259,7 @@ func interruptedError(key string, stop, last error) error {
 	if last == nil {
 		return failed("acquire", key, stop)
 	}
-	if errors.Is(stop, ErrClosed) { // last is not wrapped: callers that look for ErrNotAcquired would try again
+	if errors.Is(stop, ErrClosed) { // last is not wrapped, because callers that look for ErrNotAcquired would try again.
 		return fmt.Errorf("redlock: acquire %q: %w; before that: %v", key, stop, last)
 	}
 	return fmt.Errorf("redlock: acquire %q: %w; before that: %w", key, stop, last)

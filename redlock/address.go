@@ -10,8 +10,8 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// addressMargin returns for how long after a promotion a contender may still send commands to the old server; 0 without
-// Config.AddressTTL. Every timer of a lock delay runs that much longer: see docs/design/lock-delay.md.
+// addressMargin returns for how long after a promotion a contender may still send commands to the old server. It returns 0
+// without Config.AddressTTL. Every timer of a lock delay runs that much longer: see docs/design/lock-delay.md.
 func (c Config) addressMargin() time.Duration {
 	if c.AddressTTL == 0 {
 		return 0

@@ -40,7 +40,7 @@ func (l *Lock) agree(ctx context.Context, a *acquisition) (*votes, error) {
 			return
 		}
 		c := ph.command(ctx, ans.node, ph)
-		c.SendBefore = time.Now().Add(ph.timeout) // the node may have granted late
+		c.SendBefore = time.Now().Add(ph.timeout) // The node may have granted late, so its time begins now.
 		c.Replicated = true
 		l.prepareAgree(c, t)
 		m.peers[ans.node].Submit(c)

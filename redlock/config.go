@@ -30,8 +30,8 @@ type Config struct {
 	// the timeouts of the clients are. Default: a fifth of Expiry, 500ms at most.
 	//
 	// A Redis that answers later is slow, not dead. A renewal that is retried counts whenever it is confirmed within the validity.
-	// And after a slow answer, commands get five times as long as that one took, up to 20 OperationTimeouts: all but those of
-	// TryLock, Lock and Unlock without WithLockDelay, and of Extend.
+	// And after a slow answer, commands get five times as long as that one took, up to 20 OperationTimeouts. Extend never gets
+	// this extra time. TryLock, Lock and Unlock get it only with WithLockDelay.
 	OperationTimeout time.Duration
 
 	// RestartGuard makes an acquisition ignore the grant of a node that has been up for less than the TTL of the lease.
@@ -60,7 +60,7 @@ type Config struct {
 	// long after a promotion a new connection may still reach the old server: the TTL of the DNS record, plus the time that the
 	// provider needs to change it.
 	//
-	// A lease WithLockDelay then never has a holder on each server, and a lease that was replicated continues. The price: a lease
+	// A lease WithLockDelay then never has a holder on each server, and a lease that was replicated continues. In return, a lease
 	// that nobody has released stays blocked for AddressTTL and another 5s after its TTL. All contenders need the same value.
 	//
 	// It turns Volatile on. It needs a *redis.Client of one address with a ConnMaxLifetime of at most 5s, which package connect
@@ -91,7 +91,7 @@ type Config struct {
 // MaxExpiry is the longest TTL of a lease.
 const MaxExpiry = 100 * 365 * 24 * time.Hour
 
-// maxOperationTimeout leaves room for sums and multiples.
+// maxOperationTimeout is so small that sums and multiples of a timeout do not overflow.
 const maxOperationTimeout = MaxExpiry / 10
 
 func (c Config) withDefaults() Config {
@@ -110,7 +110,7 @@ func (c Config) withDefaults() Config {
 	if c.OperationTimeout == 0 {
 		c.OperationTimeout = min(c.Expiry/5, 500*time.Millisecond)
 	}
-	c.Volatile = c.Volatile || c.AddressTTL > 0 // the new server may lack every epoch of the old one
+	c.Volatile = c.Volatile || c.AddressTTL > 0 // After a failover the new server may lack every epoch of the old one.
 	return c
 }
 

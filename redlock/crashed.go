@@ -25,7 +25,8 @@ func (w *Witness) releaseFor(ctx context.Context, ttl time.Duration, r wire.Requ
 	defer w.m.endOperation()
 	x := w.m.newExchange(r)
 	entry := wire.Entry{ID: "0", Fence: dead.FencingToken, End: time.Now().UnixMilli(), Reason: string(EndCrashed)}
-	ph := w.m.broadcast(context.WithoutCancel(ctx), func(_ *peer, c *transport.Command) { // also to nodes beyond the majority
+	// The release must also reach the nodes beyond the majority, after ctx has ended.
+	ph := w.m.broadcast(context.WithoutCancel(ctx), func(_ *peer, c *transport.Command) {
 		c.Urgent, c.Retryable = true, true
 		w.prepare(c, wire.Release, ttl, entry.String(), x, s.leadingToken, wire.ReleaseChannel(w.key))
 	})

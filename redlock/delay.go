@@ -22,8 +22,8 @@ import (
 // All contenders need it, each with one Witness for all its Locks. A delay lasts for one TTL, so Extend renews for the TTL of the
 // Lock at most. See Config.Volatile for a Redis that may lose everything while no Witness is left.
 //
-// It keeps two more keys in Redis: the key of the Lock plus ":term", which is never deleted, and plus ":timer". An ending ":lease"
-// is dropped first. So the Locks "x" and "x:lease" share these keys, and block each other. Use "x:term", "x:timer" and "x:history"
+// It keeps two more keys in Redis: for the Lock "x" they are "x:term", which is never deleted, and "x:timer". The suffix ":lease"
+// is dropped first, so the Locks "x" and "x:lease" share these keys, and block each other. Use "x:term", "x:timer" and "x:history"
 // for nothing else. On a Cluster the key needs a hash tag.
 func WithLockDelay(w *Witness) LockOption {
 	return func(o *lockOptions) { o.witness = w }
@@ -38,7 +38,8 @@ func DelayOf(err error) time.Duration {
 	return 0
 }
 
-// TryLockAfterDelay is TryLock, but it waits for the end of a lock delay: for a job that is skipped only if another process runs it.
+// TryLockAfterDelay is like TryLock, but waits for the end of a lock delay. Use it for a job that may be skipped only if another
+// process runs it.
 func (l *Lock) TryLockAfterDelay(ctx context.Context) error {
 	err := l.TryLock(ctx)
 	if DelayOf(err) == 0 {
@@ -129,7 +130,8 @@ func (l *Lock) endDelays(ctx context.Context, t *term, u *undoPhase) {
 		t.lease.witness.prepare(c, wire.Release, l.opts.expiry, "", l.exchange, nonce, l.channelArg)
 		l.m.peers[node].Submit(c)
 	}
-	_ = ph.collect(context.Background(), ph.timeout, func(answer) bool { return false }) // a delay also ends by itself
+	// The answers do not matter, because a delay also ends by itself.
+	_ = ph.collect(context.Background(), ph.timeout, func(answer) bool { return false })
 }
 
 // delaysToEnd returns the nonces of the delays, by node. If only a minority is delayed, the next term may have begun, and a node

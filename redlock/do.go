@@ -37,7 +37,7 @@ func (m *Manager) Do(ctx context.Context, key string, fn func(ctx context.Contex
 		released := l.Unlock(ctx)
 		var failure *QuorumError
 		isGone := errors.As(released, &failure) && failure.Gone()
-		if !wasHeld || isGone { // a release that fails is no error of the work
+		if !wasHeld || isGone { // Any other failure of the release is not an error of the work.
 			err = errors.Join(err, released)
 		}
 	}()
@@ -62,8 +62,8 @@ func FencingTokenFrom(ctx context.Context) (token uint64, ok bool) {
 type call struct {
 	lock  *Lock
 	began time.Time
-	done  <-chan struct{} // This is the channel of the function's context.
-	outer *call           // This is the enclosingCall of the context that Do has got.
+	done  <-chan struct{} // done is the Done channel of the function's context.
+	outer *call           // outer is the enclosingCall of the context that was passed to Do.
 }
 
 type callKey struct{}

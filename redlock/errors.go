@@ -11,7 +11,7 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// Errors that callers check for. They are wrapped with the operation and the key, so use errors.Is.
+// Callers check for these errors. They are wrapped with the operation and the key, so use errors.Is.
 var (
 	// ErrNotAcquired means that another client holds the lease, or that too few nodes answered. QuorumError.Contended
 	// distinguishes the two.
@@ -48,18 +48,20 @@ var (
 //   - ErrInconclusive for all others, if too few nodes answered, and for a release if it is unknown whether the lease was lost;
 //   - nothing for a release that a majority confirmed.
 type QuorumError struct {
-	Operation  string        // "acquire", "extend", "release", "read", "announce", "set metadata", "request release" and so on
-	Succeeded  int           // nodes where it succeeded
-	Required   int           // nodes where it had to succeed
-	NodeErrors map[int]error // errors by index of the node; a node that refused has none
+	// Operation is "acquire", "extend", "release", "read", "announce", "set metadata", "request release" and so on.
+	Operation string
+
+	Succeeded  int           // The operation succeeded on this many nodes.
+	Required   int           // The operation had to succeed on this many nodes.
+	NodeErrors map[int]error // NodeErrors has the errors by the index of the node. A node that refused has none.
 
 	key     string
-	nodes   int           // of all
-	refused int           // nodes where somebody else, or nobody, held the key
-	heldFor time.Duration // by another client, as far as the nodes have answered
-	delay   time.Duration // the rest of a lock delay
-	delayed string        // its reason
-	late    bool          // a majority granted the lease after its validity had ended
+	nodes   int           // The Manager has this many nodes.
+	refused int           // On this many nodes somebody else, or nobody, held the key.
+	heldFor time.Duration // Others hold the key on a majority for this long, as far as the nodes have answered.
+	delay   time.Duration // A lock delay lasts for this much longer.
+	delayed string        // delayed is the reason for the lock delay.
+	late    bool          // A majority granted the lease after its validity had ended.
 	cause   error
 }
 
@@ -157,9 +159,14 @@ func (e *QuorumError) Unwrap() error { return e.cause }
 type LossReason string
 
 const (
-	LossExpired     LossReason = "expired"     // its validity ended without a renewal: the process was paused, or renews nothing
-	LossUnreachable LossReason = "unreachable" // too few nodes confirmed a renewal
-	LossGone        LossReason = "gone"        // it was deleted, or Redis has lost its data
+	// LossExpired means that the validity ended without a renewal: the process was paused, or does not renew the lease.
+	LossExpired LossReason = "expired"
+
+	// LossUnreachable means that too few nodes confirmed a renewal.
+	LossUnreachable LossReason = "unreachable"
+
+	// LossGone means that the lease was deleted, or that Redis has lost its data.
+	LossGone LossReason = "gone"
 )
 
 // ReasonForLoss returns the reason in the error of a lost lease: that of Lock.Err, or of an EventLost.

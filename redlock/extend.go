@@ -42,7 +42,7 @@ func (l *Lock) Extend(ctx context.Context, ttl time.Duration) error {
 	done := make(chan struct{})
 	r := &renewal{ttl: ttl, retryFor: l.opts.renewDeadline, done: done}
 	for other := l.beginRenewal(t, r); other != nil; other = l.beginRenewal(t, r) {
-		select { // a shorter renewal must not overtake a longer one
+		select { // Renewals take turns, because a shorter one must not overtake a longer one.
 		case <-other:
 		case <-ctx.Done():
 			return failed("extend", l.key, errors.Join(ErrInconclusive, ctx.Err()))
@@ -64,19 +64,22 @@ func (l *Lock) Extend(ctx context.Context, ttl time.Duration) error {
 type renewal struct {
 	ttl       time.Duration
 	automatic bool
-	retryFor  time.Duration // since the last successful renewal: until then an inconclusive attempt is repeated
 
-	begin     time.Time     // of the first attempt
-	attempt   *renewAttempt // nil between two attempts
-	dueAt     time.Time     // when the attempt times out, or the next one begins
-	votes     *votes        // of the last attempt that has ended
-	confirmed bool          // a majority has the lease, but perhaps not for the ttl
+	// An inconclusive attempt is repeated until retryFor has passed since the last successful renewal.
+	retryFor time.Duration
 
-	done chan struct{} // closed when the renewal has ended; nil if nobody waits
-	err  error         // of the renewal that has ended
+	begin     time.Time     // The first attempt began at this time.
+	attempt   *renewAttempt // attempt is nil between two attempts.
+	dueAt     time.Time     // At this time the attempt times out, or the next one begins.
+	votes     *votes        // votes has the answers to the last attempt that has ended.
+	confirmed bool          // A majority has the lease, but perhaps for less than ttl.
+
+	done chan struct{} // done is closed when the renewal ends. It is nil if nobody waits.
+	err  error         // err is set when the renewal ends.
 }
 
-// lastVotes returns the answers to the last attempt that has ended, or else to the first one; nil without any. r may be nil.
+// lastVotes returns the answers to the last attempt that has ended, or else to the first one. It returns nil before the first
+// attempt. r may be nil.
 func (r *renewal) lastVotes() *votes {
 	switch {
 	case r == nil:
@@ -96,7 +99,7 @@ func (r *renewal) finish(t *term, err error) {
 	r.votes = r.lastVotes()
 	r.attempt, r.err = nil, err
 	if err != nil && t.autoRenew {
-		t.renewAt = time.Now() // r may have shortened the validity, so the usual time may be too late
+		t.renewAt = time.Now() // r may have shortened the validity, so the usual time may be too late.
 	}
 	if observe := t.l.opts.onRenewal; observe != nil && !r.begin.IsZero() && (err == nil || t.state == lost) {
 		observe(time.Since(r.begin))
@@ -139,7 +142,7 @@ func (l *Lock) renewalError(t *term, r *renewal) error {
 	switch {
 	case r.err == nil:
 		return nil
-	case r.votes == nil: // nothing was sent
+	case r.votes == nil: // Nothing was sent.
 		return failed("extend", l.key, r.err)
 	default:
 		return r.votes.error("extend", l.key, r.err)

@@ -20,11 +20,11 @@ type acquisition struct {
 	floor  uint64
 	askTTL bool
 
-	grants []grant // by node
+	grants []grant // The index is that of the node.
 
 	mu           sync.Mutex
-	received     []answer     // so far, if a fencing token has to be agreed
-	onLateAnswer func(answer) // called for each node that answers after a majority has granted; nil before
+	received     []answer     // received has the answers so far, but only if a majority must agree on the fencing token.
+	onLateAnswer func(answer) // onLateAnswer gets the answers that come after agree has begun its round. It is nil before.
 }
 
 // sendAcquisition asks every node for the lease, and does not wait for the answers.
@@ -150,17 +150,20 @@ func (a *acquisition) whyRefusedOwn(node int) error {
 
 // grant is the answer of a node that was asked for a lease.
 type grant struct {
-	ok      bool
-	fence   uint64        // if ok: the fencing token, or with WithQuorumFencing the number that it must exceed
-	ttl     time.Duration // if not ok: of the lease that the node has, or of its lock delay
-	delayed string        // the reason for that delay
+	ok bool
+
+	// fence is the fencing token of a grant. If a majority must agree on the token, fence is the number that the token must exceed.
+	fence uint64
+
+	ttl     time.Duration // After a refusal, the node's lease or lock delay lasts for this long.
+	delayed string        // delayed is the reason for the lock delay, or "" without one.
 }
 
 func parseGrant(c *transport.Command, v any, err error, unknownTTL time.Duration) (grant, error) {
 	switch v := v.(type) {
-	case nil: // an error, or refused by a SET
+	case nil: // The command has failed, or a SET was refused.
 		return grant{ttl: c.TTL(unknownTTL)}, err
-	case int64: // refused by a script
+	case int64: // A script has refused the lease.
 		return grant{ttl: wire.TTL(v)}, nil
 	case string:
 		if v == "OK" {

@@ -34,7 +34,7 @@ type Membership struct {
 	m      *Manager
 	group  string
 	id     string
-	number atomic.Uint64 // of the latest announcement
+	number atomic.Uint64 // Announcements are numbered, and this is the latest number.
 }
 
 // NewMembership returns a handle for a new member of the group at key. It does no I/O. Announce reports an invalid key.

@@ -38,9 +38,9 @@ func (p *peer) checkUptime(v any, err error, ttl time.Duration) error {
 		return guardError{fmt.Errorf("its uptime is %q, not a whole number: see Config.RestartGuard", info["uptime_in_seconds"])}
 	}
 	up := time.Duration(seconds) * time.Second
-	if !p.IsCluster() { // otherwise another run may be that of another primary
+	if !p.IsCluster() { // In a Cluster, a different run ID may be that of another primary.
 		if since, seen := p.restarts.since(info.Server().RunID); seen {
-			up = min(up, since) // a server measures its uptime by its wall clock, which may have been set forward
+			up = min(up, since) // A server measures its uptime by its wall clock, which may have been set forward.
 		}
 	}
 	if up < ttl+uptimeUnit {
@@ -53,8 +53,8 @@ func (p *peer) checkUptime(v any, err error, ttl time.Duration) error {
 // restarts records the restarts of a node that the manager has seen. It is safe for concurrent use.
 type restarts struct {
 	mu   sync.Mutex
-	run  string           // ID of the latest run of the server
-	seen boottime.Instant // when that run was first seen; zero for the first run
+	run  string           // run is the latest run ID of the server.
+	seen boottime.Instant // That run was first seen at this time. The time is zero for the first run.
 }
 
 // since records which run of the server has answered. It returns how long ago that run was first seen, and reports

@@ -9,9 +9,9 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// heal puts the lease back on the nodes that have answered a without it, such as one that was away for longer than the TTL. No
-// majority need have confirmed a: while the lease is valid nobody else holds it, and only a later renewal that a majority confirms
-// within this validity extends it. But one node must have, so that a lease that was deleted stays deleted.
+// heal puts the lease back on the nodes that have refused the attempt a, such as a node that was away for longer than the TTL.
+// At least one node must have confirmed the attempt, so that a lease that was deleted stays deleted. A majority is not needed: while
+// the lease is valid nobody else holds it, and only a later renewal that a majority confirms within this validity extends it.
 //
 // It returns the function that sends the commands, if any. The caller holds Lock.mu, so that the end of the term finds them recorded.
 func (t *term) heal(a *renewAttempt) (send func()) {
@@ -26,7 +26,7 @@ func (t *term) heal(a *renewAttempt) (send func()) {
 			continue
 		}
 		if t.lease.createsAnswered(i) != a.nodes[i].creates {
-			continue // the node got the lease meanwhile, perhaps after the renewal; if not, the next renewal shows it
+			continue // The node got the lease meanwhile, perhaps after the renewal. If it did not, the next renewal shows that.
 		}
 		c := &transport.Command{Ctx: context.Background(), Node: i, Handler: transport.HandlerFunc(t.onHealed)}
 		c.SetNX(l.keyArg, t.value(), wire.Milliseconds(a.ttl))
@@ -44,7 +44,7 @@ func (t *term) heal(a *renewAttempt) (send func()) {
 func (t *term) onHealed(c *transport.Command, v any, err error) {
 	l, put := t.l, v == "OK"
 	t.lease.createAnswered(c.Node, c, false, err)
-	if put && l.byAgreement() { // the node has lost the counter as well
+	if put && l.byAgreement() { // The node may have lost the counter as well.
 		again := &transport.Command{Ctx: c.Ctx, Node: c.Node, Handler: transport.HandlerFunc(func(*transport.Command, any, error) {})}
 		l.prepareAgree(again, t)
 		l.m.peers[c.Node].Submit(again)

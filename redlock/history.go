@@ -26,19 +26,19 @@ const (
 	EndReleased    EndReason = "released"
 	EndSteppedDown EndReason = "stepped down"
 	EndUnhealthy   EndReason = "unhealthy"
-	EndOutranked   EndReason = "outranked"      // it stepped down for a candidate with a higher priority
-	EndUnable      EndReason = "unable to work" // it stepped down for a candidate that can work
-	EndExpired     EndReason = "expired"        // it was not renewed: its holder died, was paused, or could not reach Redis
-	EndCrashed     EndReason = "crashed"        // its process died, and the next one in its container has ended the term
-	EndGone        EndReason = "gone"           // it was deleted, or Redis lost it
+	EndOutranked   EndReason = "outranked"      // The leader stepped down for a candidate with a higher priority.
+	EndUnable      EndReason = "unable to work" // The leader stepped down for a candidate that can work.
+	EndExpired     EndReason = "expired"        // The lease was not renewed: its holder died, was paused, or could not reach Redis.
+	EndCrashed     EndReason = "crashed"        // The holder died, and the next process in its container ended the term.
+	EndGone        EndReason = "gone"           // The lease was deleted, or Redis lost it.
 )
 
 // Term is one lease in a history. Its times are by the clocks of the holders.
 type Term struct {
-	Epoch    uint64    `json:"epoch"`    // the fencing token
-	Identity string    `json:"identity"` // its first 256 bytes
+	Epoch    uint64    `json:"epoch"`    // Epoch is the fencing token.
+	Identity string    `json:"identity"` // Identity is cut after 256 bytes.
 	Start    time.Time `json:"start"`
-	End      time.Time `json:"end,omitzero"` // zero while it lasts
+	End      time.Time `json:"end,omitzero"` // End is zero while the term lasts.
 	Reason   EndReason `json:"reason,omitempty"`
 }
 
@@ -95,7 +95,8 @@ func (t *term) recordEnd() {
 	t.lease.entry.Store(&e)
 }
 
-// recordEnding replaces the reason of an entry that has ended, if the candidate has given one. That of a loss stays.
+// recordEnding replaces the reason of an entry that has ended, if the candidate has given one. A lost lease keeps its reason,
+// unless the entry is dropped.
 func (e *historyEntry) recordEnding(ending wire.Ending, isLost bool) {
 	if e == nil {
 		return
@@ -131,7 +132,7 @@ func (m *Manager) History(ctx context.Context, key, counterKey string) ([]Term, 
 			lists = append(lists, entries)
 		}
 		v.Count(a.node, true, a.err)
-		return false // each node tells more
+		return false // Every node may add entries, so a majority does not end the wait.
 	})
 	if err != nil {
 		return nil, failed("read", key, err)

@@ -16,14 +16,14 @@ type Holder struct {
 	// Metadata is that of WithMetadata, or of the holder's last SetMetadata.
 	Metadata string
 
-	// FencingToken is the token of the acquisition, 0 without fencing.
+	// FencingToken is the token of the acquisition. It is 0 without fencing.
 	FencingToken uint64
 
 	// TTL is the remaining time of the lease if it is not renewed. It is MaxTTL for a key that does not expire, which this
 	// package never creates.
 	TTL time.Duration
 
-	// Nodes is how many nodes were observed to have the lease; at least a majority.
+	// Nodes is how many nodes were observed to have the lease. They are at least a majority.
 	Nodes int
 }
 
@@ -53,7 +53,7 @@ func (m *Manager) read(ctx context.Context, key string, x *exchange, prepare fun
 	ph := m.broadcast(ctx, prepare)
 	err := ph.collect(ctx, ph.timeout, func(a answer) bool {
 		report, _ := wire.ParseReport(a.value)
-		if a.value = report.Result; report.Unconfirmed { // the caller must come again soon, to begin the delay
+		if a.value = report.Result; report.Unconfirmed { // The caller must read again soon, to begin the lock delay.
 			a.err = ph.commands[a.node].Unconfirmed()
 		}
 		if a.err == nil {
@@ -98,7 +98,7 @@ func parseReading(a answer) (reading, error) {
 	return reading{value, wire.TTL(ms)}, nil
 }
 
-// TTL returns how long a majority of the nodes will have the key if it is not renewed; 0 if no majority has it. It costs one
+// TTL returns how long a majority of the nodes will have the key if it is not renewed, or 0 if no majority has it. It costs one
 // PTTL on each node, which is less than Holder. If too few nodes answer, it returns a *QuorumError that is ErrInconclusive.
 func (m *Manager) TTL(ctx context.Context, key string) (time.Duration, error) {
 	if key == "" {
@@ -151,7 +151,7 @@ func parseTTL(a answer) (time.Duration, error) {
 	return wire.TTL(ms), nil
 }
 
-// LastToken returns the highest fencing token from the counter at counterKey; 0 if there has been none. With a Redlock Manager
+// LastToken returns the highest fencing token from the counter at counterKey, or 0 if there has been none. With a Redlock Manager
 // this may be the token of an acquisition that failed.
 func (m *Manager) LastToken(ctx context.Context, counterKey string) (uint64, error) {
 	if counterKey == "" {
@@ -161,7 +161,7 @@ func (m *Manager) LastToken(ctx context.Context, counterKey string) (uint64, err
 	err := m.readMajority(ctx, counterKey, func(r reading) error {
 		n, err := strconv.ParseUint(r.value, 10, 64)
 		if err != nil {
-			return errNoCounter // the value may be that of a lease, with its token
+			return errNoCounter // The error omits the value, which may be that of a lease and contain its token.
 		}
 		last = max(last, n)
 		return nil
@@ -177,14 +177,14 @@ var errNoCounter = errors.New("the value of the counter is not a whole number: i
 // readingTally combines the readings of all nodes.
 type readingTally struct {
 	*votes
-	readings     map[string][]reading // by token
-	leadingToken string               // the token that most nodes have
+	readings     map[string][]reading // The readings are grouped by the token of the lease.
+	leadingToken string               // Most nodes have this token.
 }
 
 // count adds the reading of a node. The verdict is granted if a majority has the same token, and refused if no token can
 // reach a majority any more.
 func (s *readingTally) count(node int, r reading, err error) quorum.Verdict {
-	if err != nil || r.ttl == 0 { // failed, or free
+	if err != nil || r.ttl == 0 { // The node has failed, or has no lease.
 		s.votes.Count(node, false, err)
 		return s.verdict()
 	}
@@ -210,7 +210,7 @@ func (s *readingTally) verdict() quorum.Verdict {
 	t.Granted = len(s.readings[s.leadingToken])
 	for token, rs := range s.readings {
 		if token != s.leadingToken {
-			t.Refused += len(rs) // they have another token
+			t.Refused += len(rs)
 		}
 	}
 	s.Granted = t.Granted
@@ -228,8 +228,8 @@ func (s *readingTally) isAgreed(fence uint64) bool {
 	return stored >= quorum.Of(s.Size)
 }
 
-// holder returns the holder whose token a majority has. Of different fencing tokens and metadata, the latest count: when
-// a majority has stored them, every majority has a node with them. Nodes without a fencing token do not count.
+// holder returns the holder whose token a majority has. If the nodes differ in fencing token or metadata, the latest values count:
+// when a majority has stored them, every majority has a node with them. Nodes without a fencing token do not count.
 func (s *readingTally) holder() (h Holder, held bool) {
 	if s.verdict() != quorum.Granted {
 		return Holder{}, false

@@ -43,9 +43,10 @@ type exchange struct {
 	mu      sync.Mutex
 	asked   wire.Request
 	answers wire.Result
-	reports []*wire.Report // A copy keeps the latest one of each node.
+	reports []*wire.Report // reports has the latest Report of each node. It is nil unless the Request is for a copy.
 
-	skippedUntil time.Time // when the lock delays end that a copy has skipped; zero until a node has answered it
+	// skippedUntil is the end of the lock delays that a copy has skipped. It is zero until a node has answered the copy.
+	skippedUntil time.Time
 }
 
 func (m *Manager) newExchange(r wire.Request) *exchange {
@@ -123,7 +124,8 @@ func (x *exchange) checkPlace(r wire.Report) error {
 	return nil
 }
 
-// soundOrZero drops a counter that is damaged. Where another store keeps the epochs, nobody should remember or restore it.
+// soundOrZero returns 0 for a counter that is damaged. Where another store keeps the epochs, nobody should remember or restore such
+// a counter.
 func soundOrZero(counter uint64) uint64 {
 	if counter > wire.MaxSoundCounter {
 		return 0

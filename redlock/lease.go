@@ -15,40 +15,42 @@ import (
 type lease struct {
 	lock     *Lock
 	token    string
-	tokenArg wire.Arg // This is the token as an argument of commands.
+	tokenArg wire.Arg // Commands take the token in this form.
 
-	witness  *Witness  // nil without a lock delay
-	exchange *exchange // likewise
+	witness  *Witness  // witness is nil without a lock delay.
+	exchange *exchange // exchange is nil unless the Lock belongs to a candidate.
 
-	entry  *historyEntry // nil without WithIdentity
-	stores atomic.Uint64 // calls of Lock.Store
+	entry  *historyEntry // entry is nil without WithIdentity.
+	stores atomic.Uint64 // stores counts the calls of Lock.Store.
 
 	mu               sync.Mutex
-	nodes            []leaseOnNode // by node
-	noticeSuppressed bool          // its release is not published
+	nodes            []leaseOnNode // The index is that of the node.
+	noticeSuppressed bool          // The release of this lease is not published.
 }
 
 // leaseOnNode is what a lease may have left on one node.
 type leaseOnNode struct {
-	createCommand *transport.Command // the latest SET that creates the key; nil when it is answered
-	create        createState        // of that command
-	guardPassed   bool               // Config.RestartGuard accepted the node since it was sent
-	lostCreates   int                // earlier ones that counted as lost on the way, and may still be executed
-	sentAt        boottime.Instant   // when it was sent
-	ttl           time.Duration      // of the key that it creates
-	onAnswered    func()             // called once when it is answered
-	answered      int                // number of such commands that are answered
-	expiry        boottime.Instant   // when everything that was sent so far must have expired
+	// createCommand is the latest command that creates the key. It is nil once the node has answered.
+	createCommand *transport.Command
+
+	create      createState      // create is the state of that command.
+	guardPassed bool             // Config.RestartGuard has accepted the node since that command was sent.
+	lostCreates int              // This many earlier commands or copies count as lost on the way, and may still be executed.
+	sentAt      boottime.Instant // The latest command was sent at this time.
+	ttl         time.Duration    // The latest command gives the key this TTL.
+	onAnswered  func()           // onAnswered is called once, when the latest command is answered.
+	answered    int              // This many commands that create the key have been answered.
+	expiry      boottime.Instant // Everything that was sent so far must have expired at this time.
 }
 
 // createState is what is known of a command that creates the key.
 type createState uint8
 
 const (
-	createExecuted createState = iota // the key may be there
-	createPending                     // it may still be executed
-	createRefused                     // another key was there
-	createDropped                     // it was not executed, and never will be
+	createExecuted createState = iota // The key may be there.
+	createPending                     // The command may still be executed.
+	createRefused                     // The key was there already.
+	createDropped                     // The command was not executed, and never will be.
 )
 
 func newLease(lock *Lock, n int) *lease {
@@ -83,7 +85,7 @@ func (l *lease) createAnswered(i int, c *transport.Command, denied bool, err err
 	n := &l.nodes[i]
 	if n.createCommand != c {
 		l.mu.Unlock()
-		return // c counted as lost, and another one was sent
+		return // c counted as lost, and another command was sent.
 	}
 	n.createCommand = nil
 	n.answered++
@@ -122,7 +124,7 @@ func (l *lease) withdrawCreates() {
 	}
 }
 
-// unansweredCreate returns the command that creates the key on node i; nil if it is answered.
+// unansweredCreate returns the command that creates the key on node i, or nil if it is answered.
 func (l *lease) unansweredCreate(i int) *transport.Command {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -13,17 +13,18 @@ type Lock struct {
 	m       *Manager
 	key     string
 	opts    lockOptions
-	invalid error // set if the key or an option is bad
+	invalid error // invalid is set if the key or an option is bad.
 
-	reporter *reporter // nil without an Observer
-	exchange *exchange // nil unless the Lock is that of a candidate
+	reporter *reporter // reporter is nil without an Observer.
+	exchange *exchange // exchange is nil unless the Lock belongs to a candidate.
 
-	keyArg, channelArg, expiryArg any // the key, the release channel and the TTL in ms, as arguments of commands
+	// Commands take these as arguments: the key, the release channel, and the TTL in milliseconds.
+	keyArg, channelArg, expiryArg any
 
 	turn turn
 
-	mu   sync.Mutex // guards term and its fields; never held while waiting for the network
-	term *term      // It is the latest, which may have ended. It is nil until somebody needs one: see latestTerm.
+	mu   sync.Mutex // mu guards term and its fields. Nobody holds mu while waiting for the network.
+	term *term      // term is the latest term, which may have ended. It is nil until somebody needs one: see latestTerm.
 }
 
 // Key returns the key of the lease.

@@ -20,8 +20,8 @@ import (
 type Mode int
 
 const (
-	ModeSingle  Mode = iota // one Redis
-	ModeRedlock             // a majority of independent primaries
+	ModeSingle  Mode = iota // One Redis grants a lease.
+	ModeRedlock             // A majority of independent primaries grants a lease.
 )
 
 func (m Mode) String() string {
@@ -39,25 +39,25 @@ type Manager struct {
 	queues    queues
 	calls     calls
 	leaseKeys leaseKeys
-	admitted  chan struct{} // see Witness.admit
-	events    *eventQueue   // nil without an Observer
+	admitted  chan struct{} // admitted is the semaphore of Witness.admit.
+	events    *eventQueue   // events is nil without an Observer.
 
-	doneChannels sync.Pool // It has empty channels for phase.done.
+	doneChannels sync.Pool // The pool has empty channels for phase.done.
 
-	ctx    context.Context // ends when Close begins
+	ctx    context.Context // ctx ends when Close begins.
 	cancel context.CancelFunc
 
-	fenced  atomic.Bool  // NewLock was called with fencing
-	logging atomic.Int32 // lines of logAside that are not written yet
+	fenced  atomic.Bool  // NewLock has been called with fencing.
+	logging atomic.Int32 // This many lines of logAside are not written yet.
 
 	warnedOfPersistence, warnedOfID atomic.Bool
 	warnings                        warning.Limit
 
 	mu      sync.Mutex
-	active  int           // operations and goroutines that have not ended
-	closing bool          // no new operations
-	closed  bool          // no new goroutines
-	idle    chan struct{} // closed when active is 0 while closing
+	active  int           // This many operations and goroutines have not ended.
+	closing bool          // Close has begun, so no operation may begin.
+	closed  bool          // Close has stopped waiting, so spawn starts no goroutine.
+	idle    chan struct{} // idle is closed when closing is set and active is 0.
 }
 
 // NewSingle returns a Manager over one logical Redis: a server, a Sentinel deployment, or a Cluster. It accepts one

@@ -45,6 +45,6 @@ func (l *Lock) SetMetadata(ctx context.Context, metadata string) error {
 // replacedMetadata is metadata that was set after the acquisition. Because of the revision, a late command does not replace newer
 // metadata, and readers know which node has the latest.
 type replacedMetadata struct {
-	revision uint64 // 0 if it was never replaced
+	revision uint64 // revision is 0 if the metadata was never replaced.
 	text     string
 }

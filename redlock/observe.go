@@ -20,18 +20,18 @@ type Observer interface {
 // number of Renewed and Missed, then Lost or Released.
 type Event struct {
 	Kind EventKind
-	Key  string // of the lease
+	Key  string // Key is the key of the lease.
 
-	// FencingToken is the token of the lease; 0 without fencing, and for Waiting, Waited and Refused.
+	// FencingToken is the token of the lease. It is 0 without fencing, and for Waiting, Waited and Refused.
 	FencingToken uint64
 
 	// Duration depends on the Kind: see EventKind.
 	Duration time.Duration
 
-	// Held is how long the lease has been held; 0 for Waiting, Waited, Acquired and Refused.
+	// Held is how long the lease has been held. It is 0 for Waiting, Waited, Acquired and Refused.
 	Held time.Duration
 
-	// Err is the reason for Refused, Missed, Lost and Released; nil otherwise, and for a release that every node confirmed.
+	// Err is the reason for Refused, Missed, Lost and Released. It is nil otherwise, and for a release that every node confirmed.
 	Err error
 
 	// Dropped is how many events were dropped right before this one.
@@ -42,34 +42,34 @@ type Event struct {
 type EventKind int
 
 const (
-	// EventWaiting: a call of Lock has to wait, because somebody else has the lease or is before it in the queue, or because
+	// EventWaiting means that a call of Lock has to wait, because somebody else has the lease or is before it in the queue, or because
 	// too few nodes answer. It occurs once per call at most, and EventWaited follows. Duration is the time since the call.
 	EventWaiting EventKind = iota + 1
 
-	// EventWaited: a call of Lock no longer waits. Acquired or Refused follows. Duration is the time from the call to the
+	// EventWaited means that a call of Lock no longer waits. Acquired or Refused follows. Duration is the time from the call to the
 	// beginning of the attempt that acquired the lease, or to the end of the call.
 	EventWaited
 
-	// EventAcquired: TryLock or Lock has acquired the lease. Duration is the time since the call.
+	// EventAcquired means that TryLock or Lock has acquired the lease. Duration is the time since the call.
 	EventAcquired
 
-	// EventRefused: TryLock or Lock did not acquire the lease, and returns Err. Duration is the time since the call. There is
+	// EventRefused means that TryLock or Lock did not acquire the lease, and returns Err. Duration is the time since the call. There is
 	// no event for invalid options, ErrBusy and ErrAlreadyHeld.
 	EventRefused
 
-	// EventRenewed: the lease was renewed, by Extend or automatically. Duration is the time from the first attempt to the
+	// EventRenewed means that the lease was renewed, by Extend or automatically. Duration is the time from the first attempt to the
 	// confirmation.
 	EventRenewed
 
-	// EventMissed: too few nodes answered an attempt to renew the lease. It is still held, and another attempt follows.
+	// EventMissed means that too few nodes answered an attempt to renew the lease. It is still held, and another attempt follows.
 	// Duration is the time that the attempt took. Err is an ErrInconclusive.
 	EventMissed
 
-	// EventLost: the lease is lost. Duration is the time since the acquisition or the last renewal. Err is an ErrLockLost. If
+	// EventLost means that the lease is lost. Duration is the time since the acquisition or the last renewal. Err is an ErrLockLost. If
 	// a renewal failed, it is also a *QuorumError: see QuorumError.Gone.
 	EventLost
 
-	// EventReleased: Unlock has released a lease that was held, and returns Err. Duration is the time that Unlock took.
+	// EventReleased means that Unlock has released a lease that was held, and returns Err. Duration is the time that Unlock took.
 	EventReleased
 )
 
@@ -92,8 +92,8 @@ type eventQueue struct {
 
 	mu      sync.Mutex
 	waiting []Event
-	dropped int  // since the last event that was queued
-	working bool // the goroutine runs
+	dropped int  // This many events were dropped since the last one that was queued.
+	working bool // The goroutine is running.
 }
 
 func (q *eventQueue) add(e Event) {
@@ -145,11 +145,11 @@ type reporter struct {
 	queue *eventQueue
 	key   string
 
-	// These belong to the current call of TryLock or Lock.
-	called    time.Time // when it began
-	isWaiting bool      // EventWaiting was reported, and EventWaited not yet
+	// These fields belong to the current call of TryLock or Lock.
+	called    time.Time // The call began at this time.
+	isWaiting bool      // EventWaiting has been reported, and EventWaited has not.
 
-	acquiredAt boottime.Instant // guarded by Lock.mu
+	acquiredAt boottime.Instant // Lock.mu guards acquiredAt.
 }
 
 func (m *Manager) newReporter(key string) *reporter {
@@ -241,7 +241,7 @@ func (r *reporter) ofLease(k EventKind, t *term, now boottime.Instant, took time
 	})
 }
 
-// holdTime is how long a lease was held, and when its release began; zero without an Observer.
+// holdTime is how long a lease was held, and when its release began. It is zero without an Observer.
 type holdTime struct {
 	held       time.Duration
 	releasedAt time.Time

@@ -27,7 +27,8 @@ type lockOptions struct {
 	witness       *Witness
 	onRenewal     func(time.Duration)
 
-	autoRenew, deadline, fenced, agreed, limitsWait bool // given
+	// These say which options were given, even with a zero value.
+	autoRenew, deadline, fenced, agreed, limitsWait bool
 }
 
 // WithExpiry sets the TTL of the leases of this Lock. The default is Config.Expiry.

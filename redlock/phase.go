@@ -12,20 +12,20 @@ import (
 // phase sends one command to each node, all at once, and collects the answers.
 type phase struct {
 	m        *Manager
-	commands []transport.Command // by node
-	votes    votes               // for the collector
-	entry    schedule.Entry      // wakes the phase when time is up
+	commands []transport.Command // The index is that of the node.
+	votes    votes               // The collector counts the answers here.
+	entry    schedule.Entry      // entry wakes the phase when time is up.
 	start    time.Time
-	timeout  time.Duration // of each command, from the moment when it is sent
-	within   time.Duration // of the collector, less than timeout if the lease is short
+	timeout  time.Duration // Each command has this much time, from the moment when it is sent.
+	within   time.Duration // The error of a silent node names this time. It is less than timeout if the lease is short.
 
 	mu          sync.Mutex
-	outstanding int               // nodes that have not answered
-	early       []answer          // those that came before collect was called
-	take        func(answer) bool // the collector's; nil before collect is called
-	collected   bool              // the collector needs no more answers
-	done        chan struct{}     // gets a token when collected is set, so that the collector is woken once and not by every answer
-	deadline    time.Time         // of the collector
+	outstanding int               // This many nodes have not answered.
+	early       []answer          // These answers came before collect was called.
+	take        func(answer) bool // take is the function of the collector. It is nil before collect is called.
+	collected   bool              // The collector needs no more answers.
+	done        chan struct{}     // done gets a token when collected is set, so the collector wakes once and not for every answer.
+	deadline    time.Time         // The collector waits until this time at most.
 }
 
 // answer is the answer of one node.
@@ -123,7 +123,7 @@ func (ph *phase) collect(ctx context.Context, within time.Duration, take func(an
 	var err error
 	select {
 	case <-ph.done:
-		ph.m.doneChannels.Put(ph.done) // It is empty again, and no second token follows.
+		ph.m.doneChannels.Put(ph.done) // The channel is empty again, and no second token follows.
 		return nil
 	case <-ctx.Done():
 		err = ctx.Err()

@@ -16,15 +16,15 @@ type queues struct {
 }
 
 // queue is the list of the Locks that wait for one key, in the order in which they came. The fields that queues.mu does
-// not guard belong to the first of them.
+// not guard belong to the first waiter.
 type queue struct {
 	key   string
-	head  *waiter // guarded by queues.mu
-	tail  *waiter // guarded by queues.mu
-	watch *Watch  // nil until the first has to wait
+	head  *waiter // queues.mu guards head and tail.
+	tail  *waiter
+	watch *Watch // watch is nil until the first waiter has to wait.
 
-	heldUntil time.Time     // another holder has the lease until then, unless it releases it
-	outage    outage.Streak // It counts the attempts that too few nodes have answered.
+	heldUntil time.Time     // Another holder has the lease until this time, unless it releases the lease.
+	outage    outage.Streak // outage tracks the attempts in a row that too few nodes have answered.
 
 	failure atomic.Pointer[QuorumError] // All waiters read why the last attempt has failed.
 }
@@ -33,7 +33,7 @@ type queue struct {
 type waiter struct {
 	queue      *queue
 	prev, next *waiter
-	ready      chan struct{} // closed when the waiter is the first
+	ready      chan struct{} // ready is closed when the waiter is the first.
 }
 
 // join appends a waiter to the queue for key.

@@ -26,7 +26,7 @@ import (
 //   - ErrClosed if the Manager is closed, also during Unlock. Then the lease may be left to expire.
 func (l *Lock) Unlock(ctx context.Context) error { return l.unlock(ctx, nil) }
 
-// unlock is Unlock with the ending of a candidate, or nil.
+// unlock implements Unlock. ending says how a candidate ends its term, and is nil for other callers.
 func (l *Lock) unlock(ctx context.Context, ending *wire.Ending) error {
 	if l.invalid != nil {
 		return l.invalid
@@ -81,7 +81,7 @@ func (l *Lock) release(ctx context.Context, t *term, s state) error {
 	v, repliesLost := &undone.votes, 0
 	closed := undone.collect(context.Background(), undone.timeout, func(a answer) bool {
 		if transport.IsWrongType(a.err) {
-			a.err = nil // there is a key of another type: the lease is gone
+			a.err = nil // The key has another type, so the lease is gone.
 		}
 		if errors.Is(a.err, errReplyLost) {
 			repliesLost++
@@ -95,7 +95,8 @@ func (l *Lock) release(ctx context.Context, t *term, s state) error {
 		return !slices.ContainsFunc(l.m.peers, func(p *peer) bool { return !v.Nodes[p.index].Answered && p.MayAnswerWithin(limit) })
 	})
 	v.FailUnanswered(func(int) error { return errUnanswered })
-	t.lease.withdrawCreates() // not earlier: a SET that succeeds meanwhile proves that nobody else has the lease
+	// The SETs are not withdrawn earlier, because one that succeeds meanwhile proves that nobody else has the lease.
+	t.lease.withdrawCreates()
 	l.endDelays(ctx, t, undone)
 
 	switch {
@@ -119,13 +120,13 @@ func (l *Lock) release(ctx context.Context, t *term, s state) error {
 // how long the lease was held.
 func (l *Lock) endForRelease() (*term, state, holdTime) {
 	t, s := l.current()
-	was := l.reporter.holdTime(l) // of t, if it is this call that ends it
+	was := l.reporter.holdTime(l) // The result applies to t only if this call ends t.
 	if s == held && !l.endTerm(t, released, ErrNotHeld) {
-		s = l.refreshState(t) // it ended in this very moment
+		s = l.refreshState(t) // The term has ended since current returned.
 	}
 	if s == lost {
 		l.mu.Lock()
-		t.state = released // the next Unlock returns ErrNotHeld
+		t.state = released // The next Unlock returns ErrNotHeld.
 		l.m.schedule.Remove(&t.entry)
 		l.mu.Unlock()
 	}

@@ -20,7 +20,7 @@ func (l *Lock) StopRenewing() {
 		r.finish(t, ErrInconclusive)
 	}
 	if t.renewal == nil {
-		t.limitEarlier(0) // late confirmations no longer count
+		t.limitEarlier(0) // Late confirmations no longer count.
 	}
 	t.reschedule()
 }
@@ -106,10 +106,11 @@ func (t *term) decide(now boottime.Instant) (then func()) {
 	}
 }
 
-// decideLate counts an attempt that has ended, after another answer to it: slow is not dead. The caller holds Lock.mu.
+// decideLate judges an attempt again when a node answers after the attempt has ended, so that a slow Redis still renews the lease.
+// The caller holds Lock.mu.
 func (t *term) decideLate(a *renewAttempt) (then func()) {
 	switch verdict := a.votes.Verdict(); {
-	case !a.from.After(t.from): // it has counted already, or a later one has
+	case !a.from.After(t.from): // This attempt or a later one has counted already.
 	case verdict == quorum.Refused:
 		return t.lose(a.votes.error("extend", t.l.key, ErrLockLost), "Lease lost: it is gone")
 	case verdict != quorum.Granted || a.trustedTTL() < a.ttl:
@@ -127,7 +128,7 @@ func (t *term) decideLate(a *renewAttempt) (then func()) {
 // attempt waits for the other nodes, which may allow the full TTL, for a part of the validity. The caller holds Lock.mu.
 func (t *term) confirmShorter(a *renewAttempt, now boottime.Instant) {
 	valid := t.l.m.Validity(a.trustedTTL())
-	if a.votes.Refused > 0 { // by a node that had the lease for longer, perhaps
+	if a.votes.Refused > 0 { // A node that has refused may be one that had the lease for longer.
 		t.capValidity(a.from, valid)
 	}
 	t.extendValidity(now, a.from, valid)
@@ -135,7 +136,7 @@ func (t *term) confirmShorter(a *renewAttempt, now boottime.Instant) {
 }
 
 // retryForFullTTL ends an attempt that a majority has confirmed, but that an earlier one with a shorter TTL may follow.
-// Another attempt begins soon: for Extend as a part of the same renewal. The caller holds Lock.mu.
+// Another attempt begins soon. For Extend it is a part of the same renewal. The caller holds Lock.mu.
 func (t *term) retryForFullTTL(now boottime.Instant) (then func()) {
 	r := t.renewal
 	a := r.attempt
@@ -161,7 +162,7 @@ func (t *term) handleTimeout(now boottime.Instant) (then func()) {
 	}
 	later := earlier(transport.LastSent(a.commands).Add(bound), last)
 	if later.After(now.Mono()) && a.votes.Verdict() != quorum.Granted {
-		r.dueAt = later // a command was sent late
+		r.dueAt = later // A command was sent late, and gets more time.
 		return nil
 	}
 	switch a.votes.Close(func(node int) error { return transport.NoAnswerTo(&a.commands[node], min(bound, now.Sub(a.from))) }) {
@@ -224,7 +225,7 @@ func (l *Lock) loseByRenewal(t *term, r *renewal) (then func()) {
 	if r.attempt != nil {
 		r.votes, r.attempt = &r.attempt.votes, nil
 	}
-	message := "" // Extend returns the error
+	message := "" // Extend returns the error, so its loss is not logged.
 	if r.automatic {
 		message = "Lease lost: it could not be renewed"
 	}

@@ -16,13 +16,13 @@ import (
 type renewAttempt struct {
 	t    *term
 	of   *renewal
-	from boottime.Instant // before the first send
+	from boottime.Instant // from is taken before the first command is sent.
 	ttl  time.Duration
 
 	votes      votes
 	commands   []transport.Command
-	unanswered int             // nodes whose answer is not there yet
-	nodes      []attemptOnNode // by node
+	unanswered int             // This many nodes have not answered yet.
+	nodes      []attemptOnNode // The index is that of the node.
 
 	singleCommand [1]transport.Command
 	singleNode    [1]attemptOnNode
@@ -30,9 +30,9 @@ type renewAttempt struct {
 
 // attemptOnNode is the state of an attempt on one node.
 type attemptOnNode struct {
-	answered bool          // or the client has given up
-	trusted  time.Duration // the least TTL of the lease there if it says yes: see term.trustedTTL
-	creates  int           // lease.createsAnswered when the command was sent
+	answered bool          // The node has answered, or the client has given up.
+	trusted  time.Duration // If the node says yes, the lease has at least this TTL there: see term.trustedTTL.
+	creates  int           // lease.createsAnswered returned this number when the command was sent.
 }
 
 func (t *term) newAttempt(now boottime.Instant, ttl time.Duration) *renewAttempt {
@@ -60,14 +60,14 @@ func (t *term) newAttempt(now boottime.Instant, ttl time.Duration) *renewAttempt
 // OnReply takes the answer of one node, which may come late.
 func (a *renewAttempt) OnReply(c *transport.Command, v any, err error) {
 	if transport.IsWrongType(err) {
-		v, err = nil, nil // there is a key of another type: the lease is gone
+		v, err = nil, nil // The key has another type, so the lease is gone.
 	}
 	if report, isOfCopy := wire.ParseReport(v); isOfCopy {
 		if v = report.Result; a.t.lease.exchange.hasMoved(report) {
 			v = nil
 		}
 	}
-	if v == int64(2) { // renewed, and its release is requested
+	if v == int64(2) { // The lease is renewed, and somebody has asked for its release.
 		a.t.recordReleaseRequest()
 		v = int64(1)
 	}
@@ -76,7 +76,7 @@ func (a *renewAttempt) OnReply(c *transport.Command, v any, err error) {
 		yes, err = false, c.Unconfirmed()
 	}
 	if yes && l.m.cfg.RestartGuard && !a.t.lease.hasPassedGuard(c.Node) {
-		l.m.peers[c.Node].guard(c.Ctx, l, func(err error) { // it got the lease after a restart
+		l.m.peers[c.Node].guard(c.Ctx, l, func(err error) { // The node may have got the lease after a restart.
 			if err == nil {
 				a.t.lease.setGuardPassed(c.Node)
 			}

@@ -16,11 +16,11 @@ import (
 // until the key must have expired. It has one goroutine, while there is something to settle.
 type settler struct {
 	node  *transport.Node
-	index int // of the node
+	index int // index is the position of the node in Manager.peers.
 
 	mu      sync.Mutex
 	pending map[*lease]*pendingRelease
-	running bool // the goroutine is there
+	running bool // The goroutine is running.
 }
 
 // maxPendingReleases bounds the memory that a node which does not answer can hold.
@@ -38,8 +38,8 @@ const (
 // pendingRelease says when a lease is released again.
 type pendingRelease struct {
 	interval            time.Duration
-	remaining           time.Duration // of the interval
-	answeredSinceExpiry bool          // the node has answered a release after everything must have expired
+	remaining           time.Duration // This much of the interval is left.
+	answeredSinceExpiry bool          // The node has answered a release after everything must have expired.
 }
 
 // interval returns the shortest time between two releases of a lease.
@@ -55,14 +55,14 @@ func (s *settler) add(l *lease) {
 		return
 	}
 	if len(s.pending) >= maxPendingReleases {
-		return // the key is left to expire
+		return // The key is left to expire.
 	}
 	s.pending[l] = &pendingRelease{interval: s.interval(), remaining: s.interval()}
 	if !s.running {
 		s.running = s.node.Spawn(s.run)
 	}
 	if !s.running {
-		clear(s.pending) // the Manager is closed: the keys are left to expire
+		clear(s.pending) // The Manager is closed, so the keys are left to expire.
 	}
 }
 
@@ -81,7 +81,7 @@ func (s *settler) hasEarlierPending(l *lease) bool {
 func (s *settler) run() {
 	for backoff.Sleep(s.node.Closing, s.interval()) {
 		for _, due := range s.splitByServer(s.due()) {
-			if s.settle(due[:1]) { // otherwise the server does not answer
+			if s.settle(due[:1]) { // The first release shows whether the server answers at all.
 				s.settle(due[1:])
 			}
 		}
@@ -113,7 +113,7 @@ func (s *settler) due() (now []*lease) {
 	defer s.mu.Unlock()
 	for l, d := range s.pending {
 		switch {
-		case !l.mayExist(s.index): // its commands were never executed
+		case !l.mayExist(s.index): // The commands of the lease have not created the key there.
 			delete(s.pending, l)
 		case l.sinceExpiry(s.index) > maxTransit:
 			delete(s.pending, l)

@@ -12,8 +12,9 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// Store writes a value at key if Redis still has the lease, for later holders to Load. The value outlives the lease: for ttl, or
-// with 0 for as long as the key would have. The Lock needs fencing tokens, and on a Cluster key needs its hash tag.
+// Store writes a value at key if Redis still has the lease, for later holders to Load. The value outlives the lease, and expires
+// after ttl. With a ttl of 0 the key keeps its expiry, if it has one. The Lock needs fencing tokens. On a Cluster, key needs the hash
+// tag of the Lock's key.
 //
 // It returns nil if a majority of the nodes has the value; ErrNotHeld without a lease; ErrLockLost if the lease is lost, or is found
 // gone now, which ends it; and ErrInconclusive if too few answered: then it can be called again.

@@ -34,7 +34,7 @@ func (m *Manager) subscribe(key string, wake func()) subscription {
 
 func (s subscription) Take() hook.News {
 	n := s.heard.Notices()
-	if n.ReleasedOnSome || n.MayHaveMissed { // otherwise it could clear a notice that has just come
+	if n.ReleasedOnSome || n.MayHaveMissed { // An unconditional Clear could drop a notice that has just come.
 		s.heard.Clear()
 	}
 	return hook.News{IsReleased: n.ReleasedOnSome, HadGap: n.MayHaveMissed, IsUnsubscribed: !n.Subscribed}

@@ -55,7 +55,7 @@ func (m *Manager) supersede(ctx context.Context, s *readingTally, key, counterKe
 	if err == nil {
 		err = m.requestRelease(ctx, key, s.leadingToken, "")
 	}
-	if errors.Is(err, ErrNotHeld) { // it has gone meanwhile
+	if errors.Is(err, ErrNotHeld) { // The lease has ended meanwhile.
 		return false, nil
 	}
 	return err == nil, err

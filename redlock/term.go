@@ -19,35 +19,35 @@ type term struct {
 	fence uint64
 
 	state  state
-	endErr error            // why it ended
-	from   boottime.Instant // before the first command of the acquisition, or of the last successful renewal, was sent
-	until  boottime.Instant // end of the validity
+	endErr error            // endErr says why the term has ended.
+	from   boottime.Instant // from is taken before the first command of the acquisition, or of the last successful renewal, is sent.
+	until  boottime.Instant // The validity ends at this time.
 
-	releaseAt time.Time // of a lost lease with a lock delay, unless Unlock comes first
+	releaseAt time.Time // A lost lease with a lock delay is released at this time, unless Unlock comes first.
 
 	lost     signal
 	contexts map[*context.CancelCauseFunc]struct{}
 
-	entry      schedule.Entry  // in the schedule: for the renewal, and for the end of the validity
-	renewAt    time.Time       // when the next automatic renewal is due
-	autoRenew  bool            // until StopRenewing
-	renewSlack time.Duration   // how much earlier it may be sent, together with others
-	renewal    *renewal        // in progress; nil if none is
-	unanswered []*renewAttempt // that are in flight to some node
-	late       []lateRenewals  // by node; nil if there were none
+	entry      schedule.Entry  // entry wakes the term for a renewal, at the end of the validity, and at releaseAt.
+	renewAt    time.Time       // The next automatic renewal is due at this time.
+	autoRenew  bool            // StopRenewing clears autoRenew.
+	renewSlack time.Duration   // An automatic renewal may be sent this much earlier, together with others.
+	renewal    *renewal        // renewal is nil unless one is in progress.
+	unanswered []*renewAttempt // Some node has not answered these attempts.
+	late       []lateRenewals  // The index is that of the node. late is nil until there is a late renewal.
 
 	metadata replacedMetadata
 	request  signal    // Somebody has asked for the release.
-	reason   EndReason // of Lock.SetEndReason
+	reason   EndReason // Lock.SetEndReason sets reason.
 }
 
 type state int
 
 const (
-	idle state = iota // never acquired
+	idle state = iota // The Lock has never acquired a lease.
 	held
-	lost     // a renewal failed, or the validity ended
-	released // by Unlock
+	lost     // A renewal has failed, the lease was found gone, or its validity has ended.
+	released // Unlock or UnlockAfter has been called.
 )
 
 // cause returns the error that says why there is no lease in this state.
@@ -197,7 +197,7 @@ func (t *term) end(s state, why error) bool {
 		t.lost.set()
 		t.l.reporter.lost(t)
 	}
-	for cancel := range t.contexts { // functions that are called then have goroutines of their own
+	for cancel := range t.contexts { // This is safe under Lock.mu, because context.AfterFunc runs its functions in other goroutines.
 		(*cancel)(s.cause())
 	}
 	t.contexts = nil
@@ -226,7 +226,7 @@ var errValidityOver = fmt.Errorf("%w: its validity is over", ErrLockLost)
 // lose is the one way in which a term is lost. It returns the function that releases what is left of the lease, and logs message
 // unless it is "". The caller holds Lock.mu, and must call the result when it has released it.
 func (t *term) lose(why error, message string) (then func()) {
-	timeout := t.l.timeout() // It is read first, because late answers that follow the loss raise it.
+	timeout := t.l.timeout() // The timeout is read first, because late answers that follow the loss raise it.
 	if !t.end(lost, why) {
 		return func() {}
 	}
@@ -241,7 +241,8 @@ func (t *term) lose(why error, message string) (then func()) {
 		if !delayed {
 			m.undo(m.ctx, t.lease, timeout)
 		}
-		if message != "" && !t.lease.exchange.request().IsSecondary { // the candidate logs what that means
+		// If another store decides who leads, the candidate logs what the loss means.
+		if message != "" && !t.lease.exchange.request().IsSecondary {
 			m.logAside(m.cfg.Logger, message, "key", t.l.key, "reason", why.Error())
 		}
 	}

@@ -46,7 +46,7 @@ func (m *Manager) release(ctx context.Context, l *lease, timeout time.Duration, 
 type undoPhase struct {
 	phase
 	l            *lease
-	timeoutEntry schedule.Entry // then the nodes that have not answered are left to their settlers
+	timeoutEntry schedule.Entry // When timeoutEntry is due, the nodes that have not answered are left to their settlers.
 
 	mu         sync.Mutex
 	nodes      []releaseOnNode
@@ -55,17 +55,17 @@ type undoPhase struct {
 
 // releaseOnNode is the state of the release on one node.
 type releaseOnNode struct {
-	create createState // when the latest release was sent
+	create createState // The command that creates the key had this state when the latest release was sent.
 	stage  releaseStage
 	result releaseResult
-	nonce  string // of the lock delay that the first release has found
+	nonce  string // nonce names the lock delay that the first release has found.
 }
 
 type releaseStage uint8
 
 const (
 	releaseSent        releaseStage = iota
-	releaseAfterCreate              // it may have overtaken the command that creates the key, and is repeated after that
+	releaseAfterCreate              // The release may have overtaken the command that creates the key, and is repeated after it.
 	releaseDone
 )
 
@@ -73,7 +73,7 @@ type releaseResult uint8
 
 const (
 	keyNotFound releaseResult = iota
-	keyUnknown                // a reply was lost, and the release was repeated
+	keyUnknown                // A reply was lost, and the release was repeated.
 	keyDeleted
 )
 
@@ -83,7 +83,7 @@ func (u *undoPhase) prepare(ctx context.Context, i int) *transport.Command {
 	u.nodes[i].create = u.l.createState(i)
 	u.mu.Unlock()
 	c := &u.commands[i]
-	if c.Handler != nil { // a release was sent before
+	if c.Handler != nil { // A release was sent before.
 		c = new(transport.Command)
 	}
 	c.Ctx, c.Node, c.Handler, c.Urgent, c.SendBefore = ctx, i, u, true, time.Now().Add(u.timeout)
@@ -108,7 +108,7 @@ func (u *undoPhase) OnReply(c *transport.Command, v any, err error) {
 	r := &u.nodes[i]
 	report, _ := wire.ParseReport(v)
 	deleted := report.Result == int64(1)
-	if c == &u.commands[i] && !c.Repeated() { // before a repeated one the next term may have begun
+	if c == &u.commands[i] && !c.Repeated() { // Only the first release counts: before a repeated one, the next term may have begun.
 		r.nonce = report.Nonce
 	}
 	settled := u.l.releaseAnswered(i, r.create, deleted && (r.create != createPending || u.l.stopRepeats(i, p.Node)), err)
@@ -134,7 +134,7 @@ func (u *undoPhase) OnReply(c *transport.Command, v any, err error) {
 	case overtook:
 		resend := func() { u.resend(c.Ctx, i) }
 		if !u.l.onCreateAnswered(i, resend) {
-			resend() // it was answered meanwhile
+			resend() // The command that creates the key was answered meanwhile.
 		}
 	default:
 		if settled {

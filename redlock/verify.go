@@ -47,7 +47,7 @@ func (m *Manager) Verify(ctx context.Context) error {
 	return errors.Join(v.Faults...)
 }
 
-// Verdict says what the nodes are open to under the Config of a Manager. Each entry names a node, an event, and the setting for it.
+// Verdict says what can go wrong with the nodes under the Config of a Manager. Each entry names a node, an event, and the setting for it.
 type Verdict struct {
 	// Faults are the errors of Verify.
 	Faults []error

@@ -8,7 +8,7 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// votes are the answers to a phase, with what their errors prove.
+// votes are the answers to a phase. Its methods add what the errors of the nodes prove.
 type votes struct{ quorum.Votes }
 
 func newVotes(nodes int) *votes {
@@ -79,7 +79,7 @@ func (m *Manager) ask(ctx context.Context, op, key string, refused func(*votes) 
 	v := &ph.votes
 	err := ph.collect(ctx, ph.timeout, func(a answer) bool {
 		if transport.IsWrongType(a.err) {
-			a.err = nil // another program has overwritten the key
+			a.err = nil // Another program has overwritten the key.
 		}
 		if c := &ph.commands[a.node]; a.err == nil && c.Replicated {
 			a.err = c.Unconfirmed()

@@ -163,7 +163,7 @@ func (w wait) prepareNextAttempt(q *queue, failure *QuorumError, collisions *bac
 		*collisions = 0
 		pause := min(failure.heldFor, maxCheckInterval)
 		if cfg.RestartGuard && failure.heldFor > l.opts.expiry-cfg.OperationTimeout {
-			pause = min(pause, cfg.OperationTimeout) // The key may be of an attempt that the guard ends, which publishes no release.
+			pause = min(pause, cfg.OperationTimeout) // The key may belong to an attempt that the guard ends without a notice.
 		}
 		q.heldUntil = time.Now().Add(pause)
 	default:

@@ -46,10 +46,10 @@ type Watch struct {
 	m     *Manager
 	heard *notify.Watch
 
-	waiters   atomic.Int32 // subscribers of the channel, at the last count; 0 if unknown
-	counted   bool         // on this subscription, and not long ago
-	lostRaces int          // releases in a row after which another waiter was faster
-	woken     wakeReason   // of the last Wait
+	waiters   atomic.Int32 // The channel had this many subscribers at the last count. 0 means that the number is unknown.
+	counted   bool         // The waiters were counted on this subscription, and not long ago.
+	lostRaces int          // Another waiter was faster after this many releases in a row.
+	woken     wakeReason   // woken says why the last Wait has returned.
 }
 
 type wakeReason uint8
@@ -57,7 +57,7 @@ type wakeReason uint8
 const (
 	noRelease wakeReason = iota
 	firstAfterRelease
-	laterAfterRelease // other waiters had a head start
+	laterAfterRelease // Other waiters had a head start.
 )
 
 // Watch subscribes to releases of the lease at key. All Watches share one subscription connection to each node. The
@@ -67,7 +67,7 @@ func (m *Manager) Watch(key string) *Watch {
 	for _, p := range m.peers {
 		p.listener.Add(w.heard)
 	}
-	w.heard.Clear() // the caller has not read the lease yet, so it has missed nothing
+	w.heard.Clear() // The caller has not read the lease yet, so it has missed nothing.
 	return w
 }
 
@@ -83,7 +83,7 @@ func (w *Watch) Close() {
 // was replaced, if w.Metadata is set; or after w.Poll where a majority of the nodes cannot be subscribed to. It returns
 // the error of ctx if ctx ends first, and ErrClosed if the Manager is closed first.
 func (w *Watch) Wait(ctx context.Context, ttl time.Duration) error {
-	if w.woken != noRelease { // another waiter was faster
+	if w.woken != noRelease { // The caller waits again after a release, so another waiter was faster.
 		w.lostRaces++
 		w.counted = w.counted && w.woken != firstAfterRelease && w.lostRaces%recountEvery != 0
 	}
@@ -109,7 +109,7 @@ func (w *Watch) Wait(ctx context.Context, ttl time.Duration) error {
 		case n.ReleasedOnSome:
 			timer.Reset(min(quorumNoticeTimeout, w.timeout(end)))
 		default:
-			timer.Reset(w.timeout(end)) // the subscription was lost
+			timer.Reset(w.timeout(end)) // The subscription may have been lost.
 		}
 	}
 }
@@ -120,7 +120,7 @@ func (w *Watch) Released() bool { return w.woken == firstAfterRelease }
 
 // wake waits for the turn of this waiter after a notice.
 func (w *Watch) wake(ctx context.Context, n notify.Notices) error {
-	defer w.heard.Clear() // the caller reads the lease next, so further notices of the same release would wake it in vain
+	defer w.heard.Clear() // The caller reads the lease next, so further notices of the same release would wake it in vain.
 	d := w.jitter()
 	switch {
 	case n.Released && (d == 0 || w.m.Mode() == ModeRedlock):
@@ -197,9 +197,9 @@ func (w *Watch) countWaiters() {
 	}
 	w.counted = true
 	c := &transport.Command{Ctx: w.m.ctx}
-	c.Plain("PUBSUB", "NUMSUB", w.heard.Channel()) // a Cluster client subscribes on the server that has this key
+	c.Plain("PUBSUB", "NUMSUB", w.heard.Channel()) // A Cluster client subscribes on the server that has this key.
 	c.Handler = transport.HandlerFunc(func(_ *transport.Command, v wire.Reply, _ error) {
-		if counts, _ := v.([]wire.Reply); len(counts) == 2 { // the channel and the number of clients
+		if counts, _ := v.([]wire.Reply); len(counts) == 2 { // The reply has the channel and the number of clients.
 			n, _ := counts[1].(int64)
 			w.waiters.Store(int32(n))
 		}

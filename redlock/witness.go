@@ -23,11 +23,11 @@ type Witness struct {
 	m               *Manager
 	log             logr.Logger
 	key, counterKey string
-	keys            []wire.Arg // of wire.ScriptKeys
+	keys            []wire.Arg // keys is the result of wire.ScriptKeys.
 	memory          *witness.Memory
 	askForRights    sync.Once
 
-	warnsThroughSlog bool // Without a logger, slog's default logger learns of a Redis without persistence.
+	warnsThroughSlog bool // Without a logger, the warning of a Redis without persistence goes to slog's default logger.
 }
 
 // NewWitness returns a Witness of the lease at key. counterKey is that of its fencing tokens, or "". log learns of a counter that
@@ -56,7 +56,7 @@ func (w *Witness) holder(ctx context.Context, ttl time.Duration, x *exchange) (h
 		return Holder{}, false, failed("read", w.key, err)
 	}
 	defer w.leave()
-	highest := w.recordToken(0) // before the read, whose answer may be late
+	highest := w.recordToken(0) // This comes before the read, whose answer may be older than a token that is recorded meanwhile.
 	s, err := w.m.read(ctx, w.key, x, func(_ *peer, c *transport.Command) {
 		c.Retryable, c.Replicated = true, true
 		w.prepare(c, wire.Read, ttl, "", x)
@@ -72,7 +72,7 @@ func (w *Witness) holder(ctx context.Context, ttl time.Duration, x *exchange) (h
 	if w.counterKey == "" || x.request().IsSecondary {
 		return h, held, nil
 	}
-	if asked, _ := w.m.supersede(ctx, s, w.key, w.counterKey, highest); asked { // after a failure the next read asks again
+	if asked, _ := w.m.supersede(ctx, s, w.key, w.counterKey, highest); asked { // After a failure the next read asks again.
 		w.m.logAside(w.log, "Asked the leader to step down: Redis had lost the counter", "epoch", h.FencingToken, "highest", highest)
 	}
 	return h, held, nil
@@ -144,7 +144,7 @@ func (w *Witness) prepare(c *transport.Command, script *wire.Script, ttl time.Du
 		case e.Request.Place != nil: // The plain script would not say which server has answered.
 			return false
 		case (script == wire.Read || script == wire.Release) && transport.IsReply(err) && transport.NotExecuted(err):
-			c.Again, c.NeedsInfo = nil, false // a full server, or a slot that moves, still allows the plain script
+			c.Again, c.NeedsInfo = nil, false // A server that is full, or whose slot is moving, still allows the plain script.
 			c.CallScript(script, w.keys[:1], args...)
 			return true
 		default:
@@ -170,7 +170,7 @@ func (w *Witness) recordReport(node int, r wire.Report, keys witness.Keys, isSec
 			w.m.logAside(w.log, "The Redis user lacks rights: not every lease that Redis loses is noticed", "node", node,
 				"allow", fmt.Sprintf("~%s ~%s +info", w.keys[wire.RecordKey], w.keys[wire.TimerKey]))
 		})
-	case isSecondary: // another store decides who leads
+	case isSecondary: // Another store decides who leads, so no warning is needed.
 	case r.ReplID == "":
 		w.warnWithoutID(node)
 	case !w.m.cfg.Volatile:
