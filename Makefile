@@ -5,8 +5,8 @@ GO    ?= go
 TOOL  := $(GO) tool -modfile=$(CURDIR)/hack/tools/go.mod
 
 # Modules of their own keep heavy dependencies out of the library's go.mod. Each finds the library by a replace directive.
-# hack/tools and hack/envtest have no Go files, only tools.
-NESTED := $(filter-out hack/tools hack/envtest,$(patsubst %/go.mod,%,$(wildcard */*/go.mod)))
+# hack/tools, hack/envtest and hack/binary have no Go files, only tools.
+NESTED := $(filter-out hack/tools hack/envtest hack/binary,$(patsubst %/go.mod,%,$(wildcard */*/go.mod)))
 # A go.work on this machine would select other versions than users of the library get.
 export GOWORK := off
 # A test that finds no redis-server fails, and is not skipped.
@@ -106,6 +106,7 @@ lint: ## gofmt, vet, staticcheck, go.mod, the rules on imports, and the texts of
 		if [ -n "$$files" ]; then echo "not formatted (run: make fmt): $$files"; exit 1; fi
 	@GO="$(GO)" hack/check-imports.sh
 	$(GO) run ./hack/mutants -check
+	$(GO) -C hack/binary mod tidy -diff
 	@set -e; for module in . $(NESTED); do \
 		echo "checking $$module"; \
 		(cd $$module && $(GO) mod tidy -diff && $(GO) vet -tags $(TAGS) ./... && $(TOOL) staticcheck -tags $(TAGS) ./...); \

@@ -2,7 +2,7 @@
 # Checks the two promises of docs/migrating.md#upgrade against each released commit. Arguments go to `go test`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-GO=${GO:-go} releases="554a870 a946469 74d4490 9e2fcc6"
+GO=${GO:-go} releases="554a870 a946469 74d4490 9e2fcc6 18cc745"
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/go-redlock/releases
 programs=$PWD/test/compat/testdata
 apidiff=$("$GO" -C hack/release tool -n apidiff)

@@ -1,8 +1,10 @@
-# Builds the redlock command for a tag such as v0.2.0, and attests where the binaries come from. CONTRIBUTING.md has the steps before.
+# Publishes the redlock command for a tag such as v0.2.0, as binaries and as an image, and attests where they come from.
+# Started by hand, it is a dry run that builds everything and publishes nothing. CONTRIBUTING.md has the steps.
 name: release
 on:
   push:
     tags: ["v[0-9]*"]
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -13,8 +15,12 @@ jobs:
     timeout-minutes: 60
     permissions:
       contents: write # the release
+      packages: write # the image
       id-token: write # signs the attestations, without a key
       attestations: write
+    env:
+      IS_RELEASE: ${{ github.event_name == 'push' }}
+      IMAGE: ghcr.io/${{ github.repository }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -24,17 +30,44 @@ jobs:
           go-version: stable # the newest fixes of the standard library are in the binaries
           check-latest: true
           cache: false # nothing that another workflow has stored gets into a release
-      - name: the tag is the version of the changelog
-        run: grep -q "^## \[${GITHUB_REF_NAME#v}\] - 20" CHANGELOG.md
+      - uses: docker/setup-buildx-action@v3 # one image for two platforms
+        id: buildx
+      - name: the changelog begins with this version, and gives its date
+        run: |
+          heading=$(grep -m 1 '^## \[[0-9]' CHANGELOG.md)
+          [[ $heading =~ ^##\ \[(.+)\]\ -\ [0-9]{4}-[0-9]{2}-[0-9]{2}$ ]] || { echo "there is no date in: $heading"; exit 1; }
+          version=v${BASH_REMATCH[1]}
+          [ "$IS_RELEASE" = false ] || [ "$GITHUB_REF_NAME" = "$version" ] || { echo "the changelog is for $version"; exit 1; }
+          echo "VERSION=$version" >>"$GITHUB_ENV"
       - run: make release-check STRICT=1
       - run: make release-build
+      - name: build the image
+        run: hack/release/image.sh dist --builder "${{ steps.buildx.outputs.name }}" --platform linux/amd64,linux/arm64
+      - name: write the notes
+        run: |
+          awk -v version="${VERSION#v}" '/^## /{ on = index($0, "[" version "]") } /^\[[^]]*\]: /{ on = 0 } on && !/^## /' CHANGELOG.md |
+            sed "s#](docs/#](https://github.com/$GITHUB_REPOSITORY/blob/$VERSION/docs/#g" | tee notes.md
       - uses: actions/attest-build-provenance@v2
+        if: env.IS_RELEASE == 'true'
         with:
           subject-checksums: dist/SHA256SUMS
-      - name: publish
+      - name: publish the image
+        id: image
+        if: env.IS_RELEASE == 'true'
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
-          awk -v version="${GITHUB_REF_NAME#v}" '/^## /{ on = index($0, "[" version "]") } /^\[[^]]*\]: /{ on = 0 } on && !/^## /' CHANGELOG.md |
-            sed "s#](docs/#](https://github.com/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs/#g" >notes.md
-          gh release create "$GITHUB_REF_NAME" --verify-tag --title "$GITHUB_REF_NAME" --notes-file notes.md dist/*
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          hack/release/image.sh dist --builder "${{ steps.buildx.outputs.name }}" --platform linux/amd64,linux/arm64 \
+            --tag "$IMAGE:$VERSION" --push --metadata-file image.json
+          echo "digest=$(jq -r '."containerimage.digest"' image.json)" >>"$GITHUB_OUTPUT"
+      - uses: actions/attest-build-provenance@v2
+        if: env.IS_RELEASE == 'true'
+        with:
+          subject-name: ${{ env.IMAGE }}
+          subject-digest: ${{ steps.image.outputs.digest }}
+      - name: publish the binaries
+        if: env.IS_RELEASE == 'true'
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: gh release create "$VERSION" --verify-tag --title "$VERSION" --notes-file notes.md dist/*

@@ -1,4 +1,4 @@
-# Once a day: the suites that take too long for every push, and the tests on macOS and Windows.
+# Once a day: the suites that take too long for every push, the release check, and the tests on macOS and Windows.
 name: scheduled
 on:
   schedule:
@@ -26,6 +26,7 @@ jobs:
           - make chaos PLANS=200
           - make test-kind
           - make bench-peers-check
+          - make release-check STRICT=1
     steps:
       - uses: actions/checkout@v4
         with:
@@ -33,6 +34,7 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version: stable
+          check-latest: true # the release check refuses a Go with known vulnerabilities
       - run: sudo make redis-server prometheus sqlite3 interpreters chromium haproxy
       - run: sudo apt-get install -y debian-archive-keyring # hack/servers.sh verifies Debian's packages with it
       - uses: mamba-org/setup-micromamba@v2 # for the servers of Kubernetes, Redis 6.2 and Kvrocks

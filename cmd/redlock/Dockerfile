@@ -1,4 +1,4 @@
-# The command as an image, from the root of the repository:
+# The command as an image from your own sources. Releases use hack/release/Dockerfile. From the root of the repository:
 #
 #   docker build -f cmd/redlock/Dockerfile -t redlock .
 #
@@ -12,12 +12,10 @@ COPY redlock /redlock
 USER 65532:65532
 ENTRYPOINT ["/redlock"]
 
-FROM golang:1.26 AS build
+FROM golang:1 AS build
 WORKDIR /src
-COPY go.mod go.sum ./
-RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o /redlock ./cmd/redlock
+RUN CGO_ENABLED=0 go -C hack/binary build -trimpath -ldflags '-s -w' -o /redlock github.com/ndyakov/go-redlock/cmd/redlock
 
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/

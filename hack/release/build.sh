@@ -1,8 +1,6 @@
 #!/usr/bin/env bash
 # build.sh DIR [GOOS/GOARCH...]: builds the redlock command for each platform, with the licences of its dependencies and SHA256SUMS.
-# With the same Go version, this command builds identical binaries on any machine:
-#
-#   GOOS=linux GOARCH=amd64 CGO_ENABLED=0 go install -trimpath -ldflags '-s -w' github.com/ndyakov/go-redlock/cmd/redlock@VERSION
+# With the same commit and the same version of Go, the binaries are identical on any machine.
 set -euo pipefail
 out=$1
 shift
@@ -14,13 +12,14 @@ out=$(cd "$out" && pwd)
 
 licences=$(GOMODCACHE=$modules "$GO" -C "$top/hack/release" tool -n go-licenses)
 unset GOBIN GOEXPERIMENT GOAMD64 GOARM64 GODEBUG
+raised_module "$work/binary"
+cd "$work/binary"
 for platform in "${platforms[@]}"; do
 	os=${platform%/*} arch=${platform#*/} suffix=
 	if [ "$os" = windows ]; then suffix=.exe; fi
-	GOPATH=$work/$os-$arch GOOS=$os GOARCH=$arch "$GO" install -trimpath -ldflags '-s -w' "$module/cmd/redlock@$version"
-	mv "$(find "$work/$os-$arch/bin" -type f)" "$out/redlock-$version-$os-$arch$suffix"
+	GOOS=$os GOARCH=$arch "$GO" build -ldflags '-s -w' -o "$out/redlock-$version-$os-$arch$suffix" "$module/cmd/redlock"
 	notices=$work/licences-$os-$arch
-	(cd "$work/clone" && GOOS=$os GOARCH=$arch "$licences" save ./cmd/redlock --save_path "$notices")
+	GOOS=$os GOARCH=$arch "$licences" save "$module/cmd/redlock" --save_path "$notices"
 	install -D -m 644 "$("$GO" env GOROOT)/LICENSE" "$notices/go/LICENSE"
 	(cd "$notices" && find . -type f | LC_ALL=C sort | xargs tail -n +1) >"$out/redlock-$version-$os-$arch-licences.txt"
 done

@@ -4,6 +4,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 [ -z "$(git status --porcelain)" ] || { echo "commit everything first: this checks what is committed" >&2; exit 1; }
 GO=${GO:-go}
+published=(. integrations/cron integrations/gocron)
 failures=0
 fail() { echo "FAILED: $*" >&2; failures=$((failures + 1)); }
 step() { printf '\n=== %s\n' "$1"; }
@@ -14,25 +15,18 @@ incomplete() {
 	[ -z "${STRICT:-}" ] || fail "STRICT is set, and this was not checked: $*"
 }
 
-# scan searches the published packages of the module in a folder for calls to vulnerable code.
-scan() { (cd "$work/clone/$1" && govulncheck ${database:+-db "$database"} $(packages)) 2>&1; }
-# packages lists the packages of the current module that users can import or run.
-packages() { "$GO" list ./... | grep -vE "^$module/(internal/testkit|test|hack|examples)(/|\$)"; }
+# packages DIR: the packages of the module in that folder of the clone that users can import or run.
+packages() { "$GO" -C "$work/clone/$1" list ./... | grep -vE "^$module/(internal/testkit|test|hack|examples)(/|\$)"; }
 
 step "the dependencies are what go.sum says"
-for dir in . integrations/*/; do
+for dir in . integrations/*/ hack/binary; do
 	"$GO" -C "$dir" mod verify || fail "go mod verify in $dir"
 done
 
 . hack/release/published.sh
 GOMODCACHE=$modules GOBIN=$work/bin "$GO" -C hack/release install tool
 PATH=$work/bin:$PATH
-date=$(sed -n "s/^## \[${version#v}\] - //p" CHANGELOG.md)
-step "$version in the changelog and in the modules"
-if ! [[ $date =~ ^[0-9]{4}-[0-9]{2}-[0-9]{2}$ ]]; then
-	[ -z "${STRICT:-}" ] || fail "CHANGELOG.md has \"$date\" for the date of $version"
-	echo "its date is still to be filled in: $date"
-fi
+step "$version in the modules"
 for gomod in integrations/*/go.mod; do
 	grep -q "$module $version\$" "$gomod" || fail "$gomod does not require $module $version"
 done
@@ -54,8 +48,8 @@ mkdir "$work/user"
 	echo "redlock alone needs: $("$GO" list -deps -f '{{with .Module}}{{.Path}}{{end}}' . | sort -u | grep -v '^example.com' | paste -sd ' ')"
 	{
 		printf 'package main\n\nimport (\n'
-		for package in connect cronjob election electiontest fenced redlockctrl redlockelect integrations/cron integrations/gocron redlock redlock/redlockprom resourcelock shards; do
-			printf '\t_ "%s/%s"\n' "$module" "$package"
+		for dir in "${published[@]}"; do
+			packages "$dir" | grep -vE '/(cmd|internal)/' | xargs printf '\t_ "%s"\n'
 		done
 		printf ')\n\nfunc main() {}\n'
 	} >main.go
@@ -64,31 +58,33 @@ mkdir "$work/user"
 
 step "licences of what is built in"
 allowed=Apache-2.0,BSD-2-Clause,BSD-3-Clause,ISC,MIT
-for dir in . integrations/cron integrations/gocron; do
-	(cd "$work/clone/$dir" && go-licenses check --allowed_licenses="$allowed" $(packages)) ||
+for dir in "${published[@]}"; do
+	(cd "$work/clone/$dir" && go-licenses check --allowed_licenses="$allowed" $(packages "$dir")) ||
 		fail "$dir has a dependency whose licence is not one of $allowed"
 done
 
+# scan DIR: searches the packages of that module for calls to vulnerable code. They get the versions of hack/binary, which the
+# binaries have, and which SECURITY.md tells users of the libraries to take.
+scan() (
+	scratch=$(mktemp -d -p "$work")/module
+	raised_module "$scratch"
+	cd "$scratch"
+	"$GO" get $(packages "$1" | sed "s/\$/@$version/") && govulncheck ${database:+-db "$database"} $(packages "$1")
+)
+
 step "known vulnerabilities"
 database=
-if ! scan . >"$work/scan" && grep -q "fetching vulnerabilities" "$work/scan"; then
+if ! scan . >"$work/scan" 2>&1 && grep -q "fetching vulnerabilities" "$work/scan"; then
 	# The same reports are in a Go module, some weeks older.
 	reports=$("$GO" mod download -json golang.org/x/vulndb@latest 2>/dev/null | sed -n 's/^\t"Dir": "\(.*\)",$/\1/p' || true)
 	database=file://$reports/data/osv
 	incomplete "vulnerabilities in the database of today, which cannot be reached${reports:+; instead in ${reports##*/}}"
 fi
-for dir in . integrations/cron integrations/gocron; do
-	[ "$database" != file:///data/osv ] || break # nor the module
-	scan "$dir" >"$work/scan" && { tail -n 1 "$work/scan"; continue; }
+for dir in "${published[@]}"; do
+	[ "$database" != file:///data/osv ] || break # The module cannot be reached either.
+	scan "$dir" >"$work/scan" 2>&1 && { grep -E '^(No vulnerabilities found|Your code is affected)' "$work/scan"; continue; }
 	cat "$work/scan"
-	if grep -qE 'affected by [0-9]+ vulnerabilit(y|ies) from the Go standard library' "$work/scan"; then
-		incomplete "the binaries of a release, which need a newer Go than $("$GO" env GOVERSION)"
-		# The summary of govulncheck does not count a module that shares a vulnerability with the standard library.
-		shared=$(sed -n 's/^  Module: //p' "$work/scan" | sort -u | paste -sd ' ')
-		[ -z "$shared" ] || incomplete "whether a newer Go is enough: the report also names $shared"
-	else
-		fail "govulncheck in $dir"
-	fi
+	fail "govulncheck in $dir: take the newest Go, and raise the module that it names in hack/binary"
 done
 
 step "reproducible binaries"

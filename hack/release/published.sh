@@ -18,3 +18,10 @@ publish "$version" HEAD
 # With -trimpath the build cache works for every value of $work.
 GOPROXY=file://$work/proxy,file://$modules/cache/download,$("$GO" env GOPROXY)
 export GOPROXY GONOSUMDB=$module GOMODCACHE=$work/modules GOFLAGS="-modcacherw -trimpath" GOWORK=off CGO_ENABLED=0
+
+# raised_module DIR: a copy of the module hack/binary that requires the library as published. A binary from it knows its version.
+raised_module() {
+	cp -r "$work/clone/hack/binary" "$1"
+	"$GO" -C "$1" mod edit -dropreplace "$module" -require "$module@$version"
+	"$GO" -C "$1" mod tidy
+}
