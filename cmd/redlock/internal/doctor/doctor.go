@@ -140,11 +140,17 @@ func describe(c *conn.Connection, entries []error) []string {
 	for _, entry := range entries {
 		text := flagNames.Replace(entry.Error())
 		for i, n := range c.Nodes {
-			if rest, ok := strings.CutPrefix(text, fmt.Sprintf("redlock: node %d", i)); ok {
+			if rest, ok := cutNode(text, i); ok {
 				text = n.Name + rest
 			}
 		}
 		texts = append(texts, text)
 	}
 	return texts
+}
+
+// cutNode returns the rest of a text that begins with the number of this node. Node 1 must not match node 10.
+func cutNode(text string, node int) (rest string, ok bool) {
+	rest, ok = strings.CutPrefix(text, fmt.Sprintf("redlock: node %d", node))
+	return rest, ok && strings.IndexAny(rest, "0123456789") != 0
 }
