@@ -18,7 +18,8 @@ if [ -n "${UPDATE:-}" ]; then
 	go_for_client_go mod tidy -modfile=hack/client-go.mod
 fi
 "$GO" test -modfile=hack/newest.mod -tags newest -vet=off -p 4 "$@" \
-	./redlock/... ./resourcelock ./internal/kube/... ./connect ./election ./electiontest ./redlockctrl ./redlockelect ./fenced ./shards/shardctrl
+	./redlock/... ./resourcelock ./internal/kube/... ./internal/redislog ./connect ./election ./electiontest ./redlockctrl ./redlockelect \
+	./fenced ./shards/shardctrl
 "$GO" test -modfile=hack/newest.mod -tags newest -vet=off "$@" ./test/clients
 "$GO" test -modfile=hack/newest.mod -tags newest -vet=off "$@" -run '^TestClusterClient' ./test/acl
 # For the packages with Kubernetes, go vet checks that they use nothing newer.
