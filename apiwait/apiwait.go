@@ -9,7 +9,8 @@
 //	...
 //	election.Config{CanWork: api.Check, ...}
 //
-// A manager from package redlockctrl does both by itself. docs/api-server.md shows the lines for each way to run a controller.
+// A manager from package redlockctrl does both by itself. https://github.com/ndyakov/go-redlock/blob/main/docs/api-server.md shows the
+// lines for each way to run a controller.
 //
 // # Which requests wait
 //

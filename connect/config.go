@@ -48,7 +48,7 @@ type Config struct {
 	ServerName string
 
 	// Manager configures the Manager. Its zero value suits one server that keeps every write. Any other Redis needs one of these
-	// settings, and docs/redis.md says which:
+	// settings, and https://github.com/ndyakov/go-redlock/blob/main/docs/redis.md says which:
 	//
 	//   - Volatile, if Redis may lose data. The first term of an election then waits for one LeaseDuration, and epochs follow the
 	//     clock.

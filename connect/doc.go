@@ -11,8 +11,9 @@
 // [To] and [Open] do not use the network, so a program can start while Redis is away. Make one [Connection] for each process, and
 // let all its locks and elections share it. No error contains a password.
 //
-// The guides are docs/connect.md, and docs/redis.md for the settings that your Redis needs. Most programs need no more than the
-// next three sections.
+// The guides are https://github.com/ndyakov/go-redlock/blob/main/docs/connect.md, and
+// https://github.com/ndyakov/go-redlock/blob/main/docs/redis.md for the settings that your Redis needs. Most programs need no more than
+// the next three sections.
 //
 // # Addresses
 //
@@ -71,7 +72,7 @@
 //
 // # The rights of the Redis user
 //
-// The ACL rules to copy are in docs/connect.md#a-redis-user. This is what they are for:
+// The ACL rules to copy are in https://github.com/ndyakov/go-redlock/blob/main/docs/connect.md#a-redis-user. This is what they are for:
 //
 //	~{ns/name}:lease                    the lease
 //	~{ns/name}:epoch, +incr             the counter of epochs; never delete it

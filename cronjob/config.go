@@ -38,7 +38,7 @@ type Job struct {
 	Name string
 
 	// Schedule gives the ticks. If replicas differ in it, as during a rollout, the schedule that was set last counts for as long as a
-	// replica has it. See docs/jobs.md#a-changed-schedule.
+	// replica has it. See https://github.com/ndyakov/go-redlock/blob/main/docs/jobs.md#a-changed-schedule.
 	Schedule Schedule
 
 	// TimeZone is the zone in which the Schedule is read, and in which Run gets its tick. Replicas with different zones have different
@@ -148,7 +148,8 @@ type Config struct {
 	// Logger gets failed runs and missed ticks as errors, and each run at level 1. Default: the logger of package slog.
 	Logger logr.Logger
 
-	// Registerer gets the metrics of each job while Run runs. docs/operating.md#metrics lists them. Default: no metrics.
+	// Registerer gets the metrics of each job while Run runs. https://github.com/ndyakov/go-redlock/blob/main/docs/operating.md#metrics
+	// lists them. Default: no metrics.
 	Registerer prometheus.Registerer
 }
 

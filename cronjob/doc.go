@@ -25,9 +25,10 @@
 //
 // [Parse] reads the schedule of a Kubernetes CronJob, and [Every] is an interval. You can also write your own [Schedule].
 //
-// In an operator, call AddJobs of package redlockctrl instead: see docs/operators.md#jobs. With any other controller-runtime manager,
-// add the Scheduler as a Runnable, and [Scheduler.Check] as a liveness check. It runs on every replica, whether or not that leads.
-// Give Config.CanWork the check of package apiwait, so that a replica without the API server leaves ticks to the others.
+// In an operator, call AddJobs of package redlockctrl instead: see
+// https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#jobs. With any other controller-runtime manager, add the Scheduler as
+// a Runnable, and [Scheduler.Check] as a liveness check. It runs on every replica, whether or not that leads. Give Config.CanWork the
+// check of package apiwait, so that a replica without the API server leaves ticks to the others.
 //
 // # Late, failed and interrupted runs
 //
@@ -74,8 +75,8 @@
 // # What is not guaranteed
 //
 // A tick runs again if the end of its run was not recorded, and a paused process can write after its lease has ended. For an effect
-// that must happen exactly once, store the tick and the fencing token in the same transaction as the effect. docs/jobs.md#limits says
-// what happens when Redis loses data.
+// that must happen exactly once, store the tick and the fencing token in the same transaction as the effect.
+// https://github.com/ndyakov/go-redlock/blob/main/docs/jobs.md#limits says what happens when Redis loses data.
 //
 // # Cost
 //

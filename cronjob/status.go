@@ -29,7 +29,7 @@ type Status struct {
 	LastSuccess time.Time
 
 	// Problem tells people why the job is not running as scheduled, or why its last run has failed. It is "" if all is well.
-	// docs/jobs.md#a-job-that-does-not-run lists the causes.
+	// https://github.com/ndyakov/go-redlock/blob/main/docs/jobs.md#a-job-that-does-not-run lists the causes.
 	Problem string
 
 	// Runs are the last runs, the oldest first: about 100, of the last 30 days. Without the history, it has only the last one.

@@ -79,7 +79,7 @@ type Config struct {
 
 	// Priority says which candidate should lead: the higher one. A free lease goes to the best candidate, and a leader steps down, with
 	// ErrSteppedDown, for one that has been better for a LeaseDuration. It must fit 32 bits. Defaults to 0. See
-	// docs/elections.md#ranks.
+	// https://github.com/ndyakov/go-redlock/blob/main/docs/elections.md#ranks.
 	Priority int
 
 	// CanWork ranks this candidate below all that can work, whatever their Priority, until it passes and after FailureThreshold
@@ -103,7 +103,7 @@ type Config struct {
 
 	// ProofOfDeath ends the term of a leader that has crashed as soon as the kubelet has started its container again, instead of after
 	// the LeaseDuration. Set it only if all work of a term ends with the container. Outside a Pod it has no effect. Defaults to off. See
-	// docs/operators.md#a-leader-that-crashes.
+	// https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#a-leader-that-crashes.
 	ProofOfDeath bool
 
 	// Logger receives changes of leader and problems (level 0), and details (level 1), with the keys "lease" and

@@ -1,5 +1,6 @@
 // Package election elects one leader among the processes that can do the same work, with a lease in Redis. It is for any Go program.
-// A controller-runtime operator begins with package redlockctrl instead. The guide is docs/elections.md.
+// A controller-runtime operator begins with package redlockctrl instead. The guide is
+// https://github.com/ndyakov/go-redlock/blob/main/docs/elections.md.
 //
 // [Lead] waits until this process leads, runs a function, and releases the lease when the function has returned:
 //
@@ -128,7 +129,7 @@
 // An Elector can be added to a controller-runtime manager. [Runnable] returns one that runs a controller while it leads. Give each
 // controller an election under its own name, and different replicas can lead the controllers of one manager:
 //
-//	api := apiwait.Enable(cluster) // Call it before ctrl.NewManager: see docs/api-server.md.
+//	api := apiwait.Enable(cluster) // Call it before ctrl.NewManager.
 //	...
 //	c, err := controller.NewUnmanaged("services", controller.Options{Reconciler: r, Logger: mgr.GetLogger()})
 //	...
@@ -165,11 +166,12 @@
 //	    unreachable  Redis did not confirm a renewal within RenewDeadline
 //	    gone         the lease was deleted, or Redis has lost its data
 //
-// docs/prometheus/rules.yaml has alerts for them.
+// https://github.com/ndyakov/go-redlock/blob/main/docs/prometheus/rules.yaml has alerts for them.
 //
 // # What is not guaranteed
 //
 // IsLeader and the context of the work are right at the moment of the check. A process that is paused between a check and a
 // write may write while another leads. Only the storage can refuse such a write, by comparing epochs: see
-// docs/fencing.md. With a Redlock Manager there are epochs only with Config.QuorumFencing; without it they are 0.
+// https://github.com/ndyakov/go-redlock/blob/main/docs/fencing.md. With a Redlock Manager there are epochs only with
+// Config.QuorumFencing; without it they are 0.
 package election

@@ -24,7 +24,8 @@
 //
 //	kubectl apply -k "$(go list -m -f '{{.Dir}}' github.com/ndyakov/go-redlock)/fenced"
 //
-// The policy needs Kubernetes 1.30 or later. Without it, the annotation protects nothing. The guide is docs/fencing.md.
+// The policy needs Kubernetes 1.30 or later. Without it, the annotation protects nothing. The guide is
+// https://github.com/ndyakov/go-redlock/blob/main/docs/fencing.md.
 //
 // # What is fenced
 //
@@ -66,6 +67,7 @@
 // and the error says so. Write an object that they share with the embedded client.
 //
 // No term is made to exceed an epoch above 2^62, so that the counter has room left, and [Fence.Floor] ignores such an epoch too. Writes
-// to its object fail until you reset it: see docs/fencing.md#an-object-with-a-higher-epoch. A number above 2^63-1 is no epoch, because
-// Redis cannot count that far. The policy refuses to store it, and one that is stored already can be overwritten or removed.
+// to its object fail until you reset it: see
+// https://github.com/ndyakov/go-redlock/blob/main/docs/fencing.md#an-object-with-a-higher-epoch. A number above 2^63-1 is no epoch,
+// because Redis cannot count that far. The policy refuses to store it, and one that is stored already can be overwritten or removed.
 package fenced

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the rules on imports in CONTRIBUTING.md, except for tests.
+# Checks the rules on imports in CONTRIBUTING.md and the layers in docs/design/architecture.md, except for tests.
 set -euo pipefail
 shopt -s nullglob
 cd "$(dirname "$0")/.."
@@ -25,6 +25,8 @@ forbid ./shards "^$module/resourcelock" "must not depend on the other way to ele
 forbid ./election 'sigs\.k8s\.io/controller-runtime' "must not need controller-runtime"
 forbid "./shards ./redlockelect ./resourcelock" 'sigs\.k8s\.io/controller-runtime' "must not need controller-runtime"
 forbid ./resourcelock "^$module/election" "must not depend on the other way to elect"
+forbid "$("$GO" list ./internal/... | grep -vE '/internal/(kube|testkit)/')" 'k8s\.io' "only internal/kube may need Kubernetes"
+forbid "$(echo ./internal/{hook,backoff,boottime,health,termkey,outage,warning,redislog,memredis,textfile})" "^$module/redlock$" "must not know Manager or Lock"
 only_tests="^$module/(internal/testkit|test|hack)(/|$)"
 for gomod in go.mod examples/*/go.mod integrations/*/go.mod; do
 	cd "$(dirname "$gomod")"

@@ -11,7 +11,8 @@ import (
 )
 
 // addressMargin returns for how long after a promotion a contender may still send commands to the old server. It returns 0
-// without Config.AddressTTL. Every timer of a lock delay runs that much longer: see docs/design/lock-delay.md.
+// without Config.AddressTTL. Every timer of a lock delay runs that much longer: see
+// https://github.com/ndyakov/go-redlock/blob/main/docs/design/lock-delay.md.
 func (c Config) addressMargin() time.Duration {
 	if c.AddressTTL == 0 {
 		return 0

@@ -9,7 +9,7 @@
 //   - [WithAutoRenew] keeps the lease, and [WithQuorumFencing] numbers it, so that a database can refuse a former holder.
 //
 // For a leader, a cron job or a controller, begin with the packages election, cronjob or redlockctrl. Package connect makes a
-// Manager from an address. The guide is docs/locks.md.
+// Manager from an address. The guide is https://github.com/ndyakov/go-redlock/blob/main/docs/locks.md.
 //
 // # A lease
 //

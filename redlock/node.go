@@ -30,7 +30,7 @@ import (
 //
 // Hooks get commands that share a round trip as one pipeline, without the values of any caller's context. So a hook that takes a
 // tenant's prefix for keys from the context gives a lease two holders: put the tenant into the key instead. A fixed prefix works. To
-// trace a lock, put a span around the call. See docs/locks.md#hooks-of-your-client.
+// trace a lock, put a span around the call. See https://github.com/ndyakov/go-redlock/blob/main/docs/locks.md#hooks-of-your-client.
 type Node interface {
 	SetNX(ctx context.Context, key string, value any, expiration time.Duration) *redis.BoolCmd
 	Eval(ctx context.Context, script string, keys []string, args ...any) *redis.Cmd

@@ -27,8 +27,9 @@ import (
 type Config struct {
 	// Redis says how to reach Redis: its address, the user and the password, and the files for TLS. Most programs leave it empty, so
 	// that the Deployment decides. The flag for the address is --leader-elect-redis, and its variable is REDLOCK_REDIS. The other flags
-	// add -user, -password-file, -ca and so on to that name: see docs/connect.md#settings. Default: no address. With OrLease an empty
-	// address is the same as none. Without it, an empty one is refused, because this replica would elect apart from the others.
+	// add -user, -password-file, -ca and so on to that name: see
+	// https://github.com/ndyakov/go-redlock/blob/main/docs/connect.md#settings. Default: no address. With OrLease an empty address is the
+	// same as none. Without it, an empty one is refused, because this replica would elect apart from the others.
 	Redis connect.Config
 
 	// Durable says that Redis keeps every write that it has acknowledged, as one server with "appendfsync always" does. Epochs then
@@ -57,7 +58,8 @@ type Config struct {
 	// still fast, but an outage of the API server ends the term.
 	//
 	// Default: false, with which Redis alone elects. Replicas with Redis alone and replicas with OrLease do not exclude each other. The
-	// flag is --leader-elect-redis-or-lease. It needs an address, unless the field is set too. See docs/operators.md#how-it-works.
+	// flag is --leader-elect-redis-or-lease. It needs an address, unless the field is set too. See
+	// https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#how-it-works.
 	OrLease bool
 
 	// MaxAPIOutage is for how long a leader with OrLease goes on without the API server. A longer one survives longer outages. But the
@@ -65,7 +67,7 @@ type Config struct {
 	//
 	// Replicas may have different values, because the leader writes its own on the Lease. The minimum is one LeaseDuration. Default: 8
 	// LeaseDurations, which is two minutes with the default durations. The flag is --leader-elect-redis-max-api-outage, and the variable
-	// is REDLOCK_MAX_API_OUTAGE. See docs/operators.md#the-price.
+	// is REDLOCK_MAX_API_OUTAGE. See https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#the-price.
 	MaxAPIOutage time.Duration
 
 	// NoWaitForAPIServer lets every request fail at once during an outage of the API server. Informers and work queues then back off,
@@ -82,7 +84,7 @@ type Config struct {
 	// either Redis or the API server ends the term.
 	//
 	// It is refused together with OrLease, and without an address. Default: false. The flag is --leader-elect-redis-and-lease. See
-	// docs/migrating.md#from-a-lease-to-redis-alone.
+	// https://github.com/ndyakov/go-redlock/blob/main/docs/migrating.md#from-a-lease-to-redis-alone.
 	AndLease bool
 
 	// Name is the name of the election in Redis, whose keys begin with {namespace/name}. The Kubernetes Lease is always named after

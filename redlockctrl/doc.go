@@ -31,8 +31,8 @@
 //		log.Fatal(err)
 //	}
 //
-// Then give the Deployment the address of a Redis. Any Redis will do, even one Pod without a volume, but keep it off the nodes of the
-// operator: [Config.MaxAPIOutage] says why. The scheme rediss turns TLS on.
+// Then give the Deployment the address of a Redis. A single server will do, even one Pod without a volume, but a few [managed services]
+// need care. Keep Redis off the nodes of the operator: [Config.MaxAPIOutage] says why. The scheme rediss turns TLS on.
 //
 //	--leader-elect-redis=rediss://redis.example.com:6379
 //	--leader-elect-redis-password-file=/etc/redis/password
@@ -99,6 +99,7 @@
 // The [tutorial] deploys an operator, and then stops Redis, the API server and the leader. The [page for operators] takes it to
 // production. For a program without controller-runtime, use package [election], or package redlockelect with client-go's elector.
 //
+// [managed services]: https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#the-address
 // [tutorial]: https://github.com/ndyakov/go-redlock/blob/main/docs/tutorial.md
 // [page for operators]: https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md
 package redlockctrl

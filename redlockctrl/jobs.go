@@ -29,7 +29,7 @@ var ErrNoRedis = errors.New("jobs need Redis, which has no address")
 // replicas do, ticks still run, up to 30s late: see [cronjob.Config.CanWork]. With AndLease only the check of cfg counts.
 // A leader that steps down or has lost the lease interrupts its runs without a grace period, and another replica repeats them.
 //
-// Redis alone keeps the records of jobs, also with OrLease. See docs/operators.md#jobs.
+// Redis alone keeps the records of jobs, also with OrLease. See https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#jobs.
 func (m *Manager) AddJobs(cfg cronjob.Config, jobs ...cronjob.Job) (*cronjob.Scheduler, error) {
 	if m.Redis == nil {
 		return nil, fmt.Errorf("redlockctrl: %w: give --%s, or set REDLOCK_REDIS", ErrNoRedis, m.addressFlag)

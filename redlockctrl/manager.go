@@ -102,7 +102,8 @@ type Manager struct {
 //
 // # Metrics, events and logs
 //
-// The manager serves the metrics of the election with its others: see docs/operating.md#metrics.
+// The manager serves the metrics of the election with its others: see
+// https://github.com/ndyakov/go-redlock/blob/main/docs/operating.md#metrics.
 //
 // It records the events "became leader" and "stopped leading", and the warning WaitingForLeader. That needs the right to create events.
 // Without that right it logs one line, and works as usual.

@@ -9,12 +9,14 @@
 //
 // The Lease still decides who leads, so a rolling update can add the address of Redis or remove it. With Redis, the leader lives
 // through an outage of the API server, a follower takes over within milliseconds of a release, and each term has an epoch. This is the
-// election that package redlockctrl calls OrLease: see docs/operators.md#how-it-works.
+// election that package redlockctrl calls OrLease: see https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#how-it-works.
 //
 // Cancel ctx at SIGTERM, and wait for OnStoppedLeading before you exit. A leader that just exits leaves a Lease that states eight
-// LeaseDurations. A replica without Redis waits that long, as after a rollback: see docs/operators.md#the-price.
+// LeaseDurations. A replica without Redis waits that long, as after a rollback: see
+// https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#the-price.
 //
-// [Elector.NewLeaderElector] replaces client-go's function of that name. The guide is docs/client-go.md.
+// [Elector.NewLeaderElector] replaces client-go's function of that name. The guide is
+// https://github.com/ndyakov/go-redlock/blob/main/docs/client-go.md.
 //
 // The package installs no signal handler, and does not import controller-runtime.
 package redlockelect

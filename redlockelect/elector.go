@@ -17,8 +17,9 @@ import (
 // Elector runs the elections of a process, which share one connection to Redis. The zero value is ready to use. It is safe for
 // concurrent use once the flags are parsed, and must not be copied.
 type Elector struct {
-	// Registerer gets the metrics of each election with Redis: see docs/operating.md#metrics. They stay registered until the context of
-	// that election ends, so their counters go on from one call to the next. Default: no metrics.
+	// Registerer gets the metrics of each election with Redis: see
+	// https://github.com/ndyakov/go-redlock/blob/main/docs/operating.md#metrics. They stay registered until the context of that election
+	// ends, so their counters go on from one call to the next. Default: no metrics.
 	Registerer prometheus.Registerer
 
 	flags    *settings // It is nil before BindFlags.
@@ -30,9 +31,9 @@ type Elector struct {
 	memories map[leaseID]memory
 }
 
-// BindFlags adds --leader-elect-redis, and the other flags of docs/connect.md#settings under that prefix. It also adds
-// --leader-elect-redis-max-api-outage and --leader-elect-redis-proof-of-death. They mean the same as in package redlockctrl. A flag
-// overrides its variable, and the variables work without this call. An empty address is the same as none.
+// BindFlags adds --leader-elect-redis, and the other flags of https://github.com/ndyakov/go-redlock/blob/main/docs/connect.md#settings
+// under that prefix. It also adds --leader-elect-redis-max-api-outage and --leader-elect-redis-proof-of-death. They mean the same as in
+// package redlockctrl. A flag overrides its variable, and the variables work without this call. An empty address is the same as none.
 func (e *Elector) BindFlags(flags *flag.FlagSet) {
 	if e.flags == nil {
 		e.flags = ptr.To(defaults())

@@ -62,7 +62,8 @@ type Config struct {
 	FenceFloor func(context.Context) (uint64, error)
 
 	// Priority says which candidate should lead: the higher one. A free lease goes to the best candidate, and a leader steps down for
-	// one that has been better for a LeaseDuration. It must fit 32 bits. Defaults to 0. See docs/elections.md#ranks.
+	// one that has been better for a LeaseDuration. It must fit 32 bits. Defaults to 0. See
+	// https://github.com/ndyakov/go-redlock/blob/main/docs/elections.md#ranks.
 	//
 	// A leader steps down only with Lock.Context or mgr.Add(lock). A follower without FastHandover reads the lease only every 1 to 2.2
 	// RetryPeriods, so it can miss its turn; it then asks for the lease after a LeaseDuration. With OrLease, ranks work while Redis
@@ -90,13 +91,13 @@ type Config struct {
 
 	// ProofOfDeath ends the term of a leader that has crashed as soon as the kubelet has started its container again, instead of after
 	// the LeaseDuration. Set it only if all work of a term ends with the container. Outside a Pod it has no effect. Defaults to off. See
-	// docs/operators.md#a-leader-that-crashes.
+	// https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#a-leader-that-crashes.
 	ProofOfDeath bool
 
 	// OrLease elects with this Kubernetes Lease, and uses Redis to make it better. The leader lives through an outage of the API server,
 	// and a follower takes over within milliseconds of a release. Without Redis the election is that of a plain Lease. It may share an
 	// election with client-go's LeaseLock and with AndLease, but not with Redis alone. Optional. See
-	// docs/operators.md#how-it-works.
+	// https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#how-it-works.
 	OrLease *Lease
 
 	// MaxAPIOutage is for how long a leader with OrLease goes on without the API server. It is also how long the next leader waits if

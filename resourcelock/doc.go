@@ -19,10 +19,10 @@
 //	leaderelection.RunOrDie(ctx, leaderelection.LeaderElectionConfig{Lock: lock, ...})
 //
 // With package apiwait, a leader that alone has lost the API server makes way, and informers work again right after an outage: see
-// docs/api-server.md.
+// https://github.com/ndyakov/go-redlock/blob/main/docs/api-server.md.
 //
 // This lock has no Kubernetes Lease, so it does not exclude replicas that still run a LeaseLock. To replace one in a rolling update,
-// set Config.OrLease, or follow docs/migrating.md#from-a-lease-to-redis-alone.
+// set Config.OrLease, or follow https://github.com/ndyakov/go-redlock/blob/main/docs/migrating.md#from-a-lease-to-redis-alone.
 //
 // The context ends as soon as the lease is lost, before anybody else can lead. client-go alone would continue: it gives up one
 // RenewDeadline after its first failed renewal, which is up to 12s after the last successful one with the usual durations.
@@ -55,8 +55,8 @@
 // # With a Kubernetes Lease
 //
 // By default Redis alone elects. With Config.OrLease the lock keeps a Kubernetes [Lease] as well, and the leader survives an outage of
-// either one: see docs/operators.md#how-it-works. With Config.AndLease the leader needs both, as a step of a migration: see
-// docs/migrating.md.
+// either one: see https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#how-it-works. With Config.AndLease the leader needs
+// both, as a step of a migration: see https://github.com/ndyakov/go-redlock/blob/main/docs/migrating.md.
 //
 // # Terms and epochs
 //

@@ -14,7 +14,8 @@
 //
 // Every replica runs this code with the same [Config], and is then a member of the group. [For] says which shard a key belongs to. Use
 // [New] instead of [Run] if you need the [Member] itself: for its [Member.Assignment], for the liveness probe [Member.Check], or to add it
-// to a controller-runtime manager. Package shardctrl shards the objects of a controller. The guide is docs/elections.md#shards.
+// to a controller-runtime manager. Package shardctrl shards the objects of a controller. The guide is
+// https://github.com/ndyakov/go-redlock/blob/main/docs/elections.md#shards.
 //
 // # Who leads which shard
 //
@@ -62,7 +63,8 @@
 //
 // Each lease costs Redis about one command per RetryPeriod, and so does each member. Each reply to a member lists all members, so
 // with twice the members this traffic is four times as large. A member that waits for a shard does not poll.
-// Without Pub/Sub permissions (docs/connect.md#a-redis-user), members learn of requests and changes within one RetryPeriod.
+// Without Pub/Sub permissions (https://github.com/ndyakov/go-redlock/blob/main/docs/connect.md#a-redis-user), members learn of requests
+// and changes within one RetryPeriod.
 //
 // # Metrics
 //

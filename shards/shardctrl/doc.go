@@ -3,7 +3,7 @@
 //
 // Make a [Sharding] with [New], add it to the manager, and give the controller its predicate, its source and its reconciler:
 //
-//	api := apiwait.Enable(cluster) // Call it before ctrl.NewManager: see docs/api-server.md.
+//	api := apiwait.Enable(cluster) // Call it before ctrl.NewManager.
 //	...
 //	sharding, err := shardctrl.New(shards.Config{Manager: manager, Namespace: "shop", Name: "orders", Shards: 64, HealthCheck: api.Check})
 //	...
@@ -40,5 +40,6 @@
 // # What is not guaranteed
 //
 // A deletion during a handover can be missed: use finalizers for what must be cleaned up. Each shard counts its own epochs, so they
-// cannot fence an object that several shards write: see docs/fencing.md#an-object-with-a-higher-epoch.
+// cannot fence an object that several shards write: see
+// https://github.com/ndyakov/go-redlock/blob/main/docs/fencing.md#an-object-with-a-higher-epoch.
 package shardctrl

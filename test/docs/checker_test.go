@@ -34,6 +34,8 @@ func TestBrokenPagesAreFound(t *testing.T) {
 		"console.md":    {code("console", "make test"), "console.md:4:"},
 		"deadfile.md":   {"[x](docs/nothing.md)", "deadfile.md:1: the link to docs/nothing.md is dead"},
 		"deadanchor.md": {"\n[x](#nothing)", "deadanchor.md:2: the link to #nothing is dead"},
+		"rawdoc.md":     {"[x](redlock/doc.go)", "rawdoc.md:1: the link to redlock/doc.go is dead"},
+		"deadapi.md":    {"[x](" + apiReference + "/nothing)", "deadapi.md:1: the link to " + apiReference + "/nothing is dead"},
 		"deadpage.md":   {"[x](docs/faq.md#nothing)", "deadpage.md:1: the link to docs/faq.md#nothing is dead"},
 	}
 	pages := []page{parsePage("docs/faq.md", "# Hard questions\n\n### Must clocks `agree`?\n")}

@@ -24,9 +24,6 @@ func deadLinks(pages []page) (found []string) {
 		for i, line := range p.lines {
 			line = inlineCode.ReplaceAllString(line, "code")
 			for _, m := range link.FindAllStringSubmatch(line, -1) {
-				if external.MatchString(m[1]) {
-					continue
-				}
 				if why := dead(p.file, m[1], anchors); why != "" {
 					found = append(found, fmt.Sprintf("%s:%d: the link to %s is dead: %s", p.file, i+1, m[1], why))
 				}
@@ -39,6 +36,15 @@ func deadLinks(pages []page) (found []string) {
 // dead returns why a link on the page from is broken, or "".
 func dead(from, target string, anchors map[string]map[string]bool) string {
 	file, anchor, _ := strings.Cut(target, "#")
+	if folder, isOurs := strings.CutPrefix(file, apiReference); isOurs {
+		return deadPackage(folder)
+	}
+	if external.MatchString(target) {
+		return ""
+	}
+	if path.Base(file) == "doc.go" {
+		return "link to the package at " + apiReference + " instead"
+	}
 	to := from
 	if file != "" {
 		to = path.Join(path.Dir(from), file)
@@ -54,6 +60,16 @@ func dead(from, target string, anchors map[string]map[string]bool) string {
 	}
 	if _, err := os.Stat(filepath.Join(root, to)); err != nil {
 		return "there is no such file"
+	}
+	return ""
+}
+
+const apiReference = "https://pkg.go.dev/github.com/ndyakov/go-redlock"
+
+// deadPackage returns why the API reference has no page for this folder, or "". The empty folder is the list of packages.
+func deadPackage(folder string) string {
+	if sources, _ := filepath.Glob(filepath.Join(root, folder, "*.go")); folder != "" && len(sources) == 0 {
+		return "there is no such package"
 	}
 	return ""
 }

@@ -35,6 +35,28 @@ func TestPagesThatTheSourcesNameExist(t *testing.T) {
 	}
 }
 
+var (
+	// barePath is the path of a page in a comment, without the URL before it.
+	barePath   = regexp.MustCompile(`(?m)^\s*//(.*[^\w/])?docs/[\w/-]+\.\w+.*`)
+	notForUser = regexp.MustCompile(`(^|/)(internal|cmd|examples|hack|test)/|_test\.go$`)
+)
+
+// pkg.go.dev links only whole URLs.
+func TestCommentsOfPublicPackagesNamePagesByURL(t *testing.T) {
+	for _, file := range projectFiles(t, root) {
+		if filepath.Ext(file) != ".go" || notForUser.MatchString(file) {
+			continue
+		}
+		text, err := os.ReadFile(filepath.Join(root, file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, line := range barePath.FindAllString(string(text), -1) {
+			t.Errorf("%s: put https://github.com/ndyakov/go-redlock/blob/main/ before the path in: %s", file, strings.TrimSpace(line))
+		}
+	}
+}
+
 func TestDeadMentionsAreFound(t *testing.T) {
 	anchors := anchorsOf([]page{parsePage("docs/a.md", "# A page\n")})
 	found := deadMentions("// See docs/a.md#a-page.\n// See docs/a.md#b.\nerrors.New(\"see https://host/main/docs/b.md\")\n", anchors)

@@ -3,28 +3,29 @@
 package docs
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/command"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
-// buildReadmeProgram returns the binary of the README's program, with another address of Redis.
+// buildReadmeProgram returns the binary of the README's program for a leader, with another address of Redis.
 func buildReadmeProgram(t *testing.T, address string) string {
 	t.Helper()
-	pages := readPages(t, root)
-	readme := pages[slices.IndexFunc(pages, func(p page) bool { return p.file == "README.md" })]
-	before, after, found := strings.Cut(readme.blocks[slices.IndexFunc(readme.blocks, isFile)].text, "localhost:6379")
+	source, err := os.ReadFile(filepath.Join(root, "examples/leader/main.go"))
+	must.Succeed(t, err)
+	before, after, found := strings.Cut(string(source), "localhost:6379")
 	if !found {
-		t.Fatal("the README's program has no address to replace")
+		t.Fatal("the program has no address to replace")
 	}
 	binary := filepath.Join(t.TempDir(), "hello")
 	write(t, binary+".go", []byte(before+address+after))
