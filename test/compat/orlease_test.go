@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/apiserver"
@@ -26,7 +27,7 @@ func TestOperatorsWithOrLeaseShareAnElection(t *testing.T) {
 	try(t, "a new leader lives on Redis beside a plain Lease", newLeaderLosesItsLease, current, plain)
 
 	forEachRelease(t, func(t *testing.T, release version) {
-		if !release.has("internal/pair") {
+		if !release.has("internal/pair") && !release.knowsMarks() { // It has no OrLease.
 			return
 		}
 		old := image{name: "old", version: release, hasRedis: true}
@@ -37,6 +38,11 @@ func TestOperatorsWithOrLeaseShareAnElection(t *testing.T) {
 		try(t, "an old leader lives on a Redis that its follower has lost", oldLeaderHasRedisForItself, old, current)
 		try(t, "an old leader is killed", oldLeaderIsKilled, old, current)
 	})
+}
+
+// knowsMarks reports whether a follower of this release makes vacancy checks. The file with that decision has moved twice.
+func (v version) knowsMarks() bool {
+	return slices.ContainsFunc([]string{"internal/pair/follower.go", "internal/orlease/follower.go", "internal/kube/orlease/follower.go"}, v.has)
 }
 
 func updateAndRollBack(d *deployment, from, to image) {
@@ -90,7 +96,7 @@ func oldLeaderIsKilled(d *deployment, old, current image) {
 func newLeaderIsKilled(d *deployment, current, old image) {
 	leader, follower := d.startPair(current, old)
 	d.kill(leader)
-	if knowsMarks := old.version.has("internal/pair/follower.go"); knowsMarks {
+	if old.version.knowsMarks() {
 		d.awaitLeader(follower, maxAPIOutage-operatorLease)
 		return
 	}
