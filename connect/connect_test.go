@@ -85,7 +85,9 @@ func TestRotatedPasswordAndCertificatesCostNoLease(t *testing.T) {
 func TestSentinelPasswordIsReadForEachConnection(t *testing.T) {
 	t.Parallel()
 	d := redistest.StartSentinel(t)
-	c := Config{SentinelPasswordFile: write(t, "old")}
+	// The primary has another password, so it fails a client that sends it that of the Sentinels.
+	must.Succeed(t, d.Primary().Client().Do(t.Context(), "ACL", "SETUSER", "default", ">primary").Err())
+	c := Config{Password: "primary", SentinelPasswordFile: write(t, "old")}
 	conn := open(t, c, "redis-sentinel://"+d.Addrs()[0]+"?master_name="+d.Name())
 	must.Succeed(t, d.Sentinels()[0].Client().Do(t.Context(), "ACL", "SETUSER", "default", ">new").Err())
 	if tryLock(t, conn) == nil {

@@ -22,7 +22,7 @@ func TestIdleConnectionsToAFormerPrimaryAreClosed(t *testing.T) {
 		must.Succeed(t, err)
 		n, _ := newNode(t, client, time.Second)
 
-		server.SetError("READONLY You can't write against a read only replica.")
+		server.SetError("NOREPLICAS Not enough good replicas to write.") // After READONLY, go-redis would close a connection by itself.
 		if _, err := run(n, &Command{Ctx: t.Context(), args: []wire.Arg{"INCR", "key"}}); !isDemoted(err) {
 			t.Fatalf("the command returns %v", err)
 		}
