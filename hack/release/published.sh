@@ -1,7 +1,10 @@
 # To be sourced: makes the go command use the committed sources as published modules, with the next version in CHANGELOG.md, before
 # there is a tag. The caller can use the folder $work too. It is removed at the end.
 top=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-GO=${GO:-go}
+# The tools must see the same Go as the builds, also if GOTOOLCHAIN selects it. go-licenses knows the standard library by GOROOT, and
+# without that variable it would take every package for a part of it.
+GOROOT=$("${GO:-go}" env GOROOT)
+export GOROOT GOTOOLCHAIN=local PATH=$GOROOT/bin:$PATH GO=$GOROOT/bin/go
 module=github.com/ndyakov/go-redlock
 version=$(sed -n 's/^## \[\([0-9][^]]*\)\].*/v\1/p' "$top/CHANGELOG.md" | head -n 1)
 [ -n "$version" ] || { echo "CHANGELOG.md has no section for a version, such as: ## [1.2.3] - 2006-01-02" >&2; exit 1; }
