@@ -57,9 +57,9 @@ mkdir "$work/user"
 ) || fail "it cannot be built"
 
 step "licences of what is built in"
-allowed=Apache-2.0,BSD-2-Clause,BSD-3-Clause,ISC,MIT
+allowed=Apache-2.0,BSD-2-Clause,BSD-3-Clause,BSL-1.0,ISC,MIT,Unlicense # BSL-1.0 is the licence of Boost.
 for dir in "${published[@]}"; do
-	(cd "$work/clone/$dir" && go-licenses check --allowed_licenses="$allowed" $(packages "$dir")) ||
+	(cd "$work/clone/$dir" && go-licenses check --ignore "$module" --allowed_licenses="$allowed" $(packages "$dir")) ||
 		fail "$dir has a dependency whose licence is not one of $allowed"
 done
 
