@@ -3,6 +3,7 @@ package contender
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/go-logr/logr"
 
@@ -37,6 +38,10 @@ type ourMutex struct{ lock *redlock.Lock }
 
 func (m ourMutex) TryLock(ctx context.Context) error { return m.lock.TryLock(ctx) }
 func (m ourMutex) Lock(ctx context.Context) error    { return m.lock.Lock(ctx) }
+
+func (m ourMutex) Extend(ctx context.Context, ttl time.Duration) error {
+	return m.lock.Extend(ctx, ttl)
+}
 
 func (m ourMutex) Unlock(ctx context.Context) error {
 	err := m.lock.Unlock(ctx)
