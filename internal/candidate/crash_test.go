@@ -2,13 +2,10 @@ package candidate_test
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/alicebob/miniredis/v2"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
@@ -54,35 +51,16 @@ const ttl = 15 * time.Second
 // cluster is Redis in virtual time, with candidates in containers.
 type cluster struct {
 	t       *testing.T
-	servers []*miniredis.Miniredis
-	links   []*bubble.Link // These are the links of the latest Manager.
+	servers redisnodes.Servers
+	links   redisnodes.Network // These are the links of the latest Manager.
 }
 
 func inBothModes(t *testing.T, test func(*testing.T, *cluster)) {
-	for _, nodes := range []int{1, 3} {
-		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := &cluster{t: t}
-				for range nodes {
-					server, _ := bubble.Redis(t)
-					c.servers = append(c.servers, server)
-				}
-				test(t, c)
-			})
-		})
-	}
+	redisnodes.InBoth(t, func(t *testing.T, s redisnodes.Servers) { test(t, &cluster{t: t, servers: s}) })
 }
 
-func (c *cluster) manager() *redlock.Manager {
-	var nodes []redlock.Node
-	c.links = nil
-	for _, server := range c.servers {
-		link := bubble.NewLink(server)
-		nodes, c.links = append(nodes, link.Client(c.t)), append(c.links, link)
-	}
-	m, err := redlock.NewWithConfig(redlock.Config{}, nodes...)
-	must.Succeed(c.t, err)
-	c.t.Cleanup(func() { _ = m.Close() })
+func (c *cluster) manager() (m *redlock.Manager) {
+	m, c.links = c.servers.Remote(c.t)
 	return m
 }
 

@@ -20,7 +20,7 @@ var (
 	electorConfig leaderelection.LeaderElectionConfig
 )
 
-// Snippets of a job or a lock continue a program that has connected, and declares these names.
+// Snippets of a job or a lock continue a program that has already declared these names.
 var (
 	leases *connect.Connection
 	err    error
