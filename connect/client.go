@@ -2,6 +2,7 @@ package connect
 
 import (
 	"cmp"
+	"reflect"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -52,6 +53,7 @@ func (c *Config) newClient(a address, s *secrets) (client redis.UniversalClient,
 		// Each step of a dial has its own timeout. DialTimeout must not expire first, or go-redis would drop a Sentinel that works.
 		o.DialTimeout = time.Minute
 		o.IdentitySuffix = wire.ClientOfConnect
+		useOnePool(o)
 		client = redis.NewUniversalClient(o)
 		client.AddHook(adaptive)
 	case c.Manager.AddressTTL > 0:
@@ -65,4 +67,12 @@ func (c *Config) newClient(a address, s *secrets) (client redis.UniversalClient,
 	}
 	client.AddHook(handshake{tls: a.tls})
 	return client, t, nil
+}
+
+// useOnePool lets pipelines use the connections of single commands, because a new connection takes too long while Sentinels are slow. Newer
+// versions of go-redis give pipelines a pool of their own. The version in go.mod lacks that setting.
+func useOnePool(o *redis.UniversalOptions) {
+	if size := reflect.ValueOf(o).Elem().FieldByName("PipelinePoolSize"); size.CanInt() {
+		size.SetInt(-1)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -73,6 +74,7 @@ const pastTheLease = 21 * time.Second
 func TestSlowAnswersCostNoTerm(t *testing.T) {
 	t.Parallel()
 	whenSlow(t, func(t *testing.T, s sluggish, answer time.Duration) {
+		locks := holdTwoLeases(t, s.address)
 		// The first run meets a Manager that does not know yet how slow Redis is: one attempt fails, and the job pauses. Then it
 		// needs a read, the acquisition, another read and a write; two answers for a login; and two for scripts that are not loaded.
 		const failedAttempt, longestPause = 500 * time.Millisecond, 3 * time.Second
@@ -81,9 +83,26 @@ func TestSlowAnswersCostNoTerm(t *testing.T) {
 		failed := time.Now()
 		s.delay(answer)
 		time.Sleep(pastTheLease)
+		for _, l := range locks {
+			if !l.Held() {
+				t.Errorf("one of two leases of a Manager is lost: %v", l.Err())
+			}
+		}
 		f.wantKept(failed, 10*answer)
 		job.awaitRuns(1)
 	})
+}
+
+// holdTwoLeases takes two leases whose renewals are due at different times. So their Manager needs only one connection while Redis is fast.
+func holdTwoLeases(t *testing.T, address string) (locks []*redlock.Lock) {
+	m := open(t, address, redlock.Config{Expiry: 15 * time.Second})
+	for _, name := range []string{"/a", "/b"} {
+		l := m.NewLock(redistest.Key(t)+name, redlock.WithAutoRenew(2*time.Second), redlock.WithRenewDeadline(10*time.Second))
+		must.Succeed(t, l.Lock(t.Context()))
+		locks = append(locks, l)
+		time.Sleep(time.Second)
+	}
+	return locks
 }
 
 // startAnswers bounds the answers that a new process waits for, one after the other: those of Sentinels, of handshakes, of scripts
