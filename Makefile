@@ -20,6 +20,9 @@ TAGS := long,model,envtest,kind,kubelet,chaos,servers,kvrocks,compat,tutorial
 # Many tests wait, so more packages run than there are cores. The Lua interpreter of miniredis shares nothing between goroutines,
 # and with the race detector it would take most of the time.
 RACE := -race -gcflags=github.com/yuin/gopher-lua/...=-race=false -vet=off -shuffle=on -timeout 9m -p 4
+# Since Go 1.27 the race detector misses the allocations of such a package, and then reports false races. This switch restores the former
+# allocator. It is left out for Go 1.25, which refuses it.
+test test-long: export GOEXPERIMENT ?= $(shell GOEXPERIMENT=nosizespecializedmalloc $(GO) env GOEXPERIMENT 2>/dev/null)
 
 TESTFLAGS ?=
 SEEDS     ?= 1000
