@@ -3,6 +3,7 @@ package redlock_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -116,12 +117,15 @@ func TestBatchIsRepeatedOnlyByTheSender(t *testing.T) {
 		p.warmUp(t)
 		locks := p.locks(20)
 		var mu sync.Mutex
-		sets := make(map[string]int)
-		for _, s := range w {
+		sets := make(map[string][]int) // Each key has a count for each server.
+		for _, l := range locks {
+			sets[l.Key()] = make([]int, len(w))
+		}
+		for i, s := range w {
 			s.Server().SetPreHook(func(_ *server.Peer, cmd string, args ...string) bool {
 				if cmd == "SET" {
 					mu.Lock()
-					sets[args[0]]++
+					sets[args[0]][i]++
 					mu.Unlock()
 				}
 				return false
@@ -140,12 +144,12 @@ func TestBatchIsRepeatedOnlyByTheSender(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		mu.Lock()
 		defer mu.Unlock()
-		if len(sets) != 20 {
-			t.Errorf("%d keys were set", len(sets))
-		}
-		for key, n := range sets {
-			if w.wantFree(t, key); n != 2*len(w) {
-				t.Errorf("%s was set %d times on %d servers", key, n, len(w))
+		for key, counts := range sets {
+			w.wantFree(t, key)
+			// Once a majority has answered, the attempt is over, and the command is no longer repeated for the other servers.
+			slices.Sort(counts)
+			if fewest, median, most := counts[0], counts[len(w)/2], counts[len(w)-1]; fewest < 1 || median != 2 || most != 2 {
+				t.Errorf("%s was set %v times, want twice on a majority, and once or twice on the other servers", key, counts)
 			}
 		}
 	})
