@@ -23,7 +23,8 @@ fi
 "$GO" test -modfile=hack/newest.mod -tags newest -vet=off "$@" ./test/clients
 "$GO" test -modfile=hack/newest.mod -tags newest -vet=off "$@" -run '^TestClusterClient' ./test/acl
 # For the packages with Kubernetes, go vet checks that they use nothing newer.
-GOTOOLCHAIN=go$("$GO" list -m -f '{{.GoVersion}}') "$GO" test -vet=off "$@" ./connect ./cronjob
+# The tests get one CPU, because the runtime of Go 1.25.0 crashes if two synctest bubbles begin to use a WaitGroup at the same moment.
+GOTOOLCHAIN=go$("$GO" list -m -f '{{.GoVersion}}') "$GO" test -vet=off -cpu 1 "$@" ./connect ./cronjob
 
 # The packages that use client-go run again with the latest one. The tests of fenced are left out, because they import the fake
 # client of controller-runtime, which does not compile with client-go v0.38 yet. So fenced is only built.
