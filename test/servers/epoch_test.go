@@ -68,7 +68,11 @@ func awaitHigherTerm(x *contest, back time.Time) (term, bool) {
 	}
 	// A run is not interrupted, because it would be repeated. The next one gets a higher token, even from a replica without a past.
 	follower, newcomer := x.all()[3], x.all()[4]
-	if !x.judge.await(back, x.pollPeriod()+slack, func() bool { return follower.log.has("Raised a counter") }) {
+	raisesWithin := func(polls time.Duration) bool {
+		return x.judge.await(back, polls*x.pollPeriod()+slack, func() bool { return follower.log.has("Raised a counter") })
+	}
+	// A poll times out if the machine stalls. That costs a whole period, which is far more than the judge subtracts for the stall.
+	if inTime := raisesWithin(1) || x.judge.wasBusy(back) && raisesWithin(2); !inTime {
 		x.t.Errorf("%v: the follower has not raised the counter: %s", x, x.logs())
 	}
 	follower.end()
