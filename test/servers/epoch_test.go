@@ -68,8 +68,8 @@ func awaitHigherTerm(x *contest, back time.Time) (term, bool) {
 	}
 	// A run is not interrupted, because it would be repeated. The next one gets a higher token, even from a replica without a past.
 	follower, newcomer := x.all()[3], x.all()[4]
-	raisesWithin := func(polls time.Duration) bool {
-		return x.judge.await(back, polls*x.pollPeriod()+slack, func() bool { return follower.log.has("Raised a counter") })
+	raisesWithin := func(polls int) bool {
+		return x.judge.await(back, time.Duration(polls)*x.pollPeriod()+slack, func() bool { return follower.log.has("Raised a counter") })
 	}
 	// A poll times out if the machine stalls. That costs a whole period, which is far more than the judge subtracts for the stall.
 	if inTime := raisesWithin(1) || x.judge.wasBusy(back) && raisesWithin(2); !inTime {
