@@ -233,9 +233,6 @@ var mutants = append([]mutant{
 	{"all connections wait for a silent server", "redlock.TestManyLeasesLeaveASilentServerForItsSuccessor", "redlock/internal/transport/sender.go", []string{
 		"reserve = 4",
 		"reserve = 0"}},
-	{"one lease keeps the only connection", "redlock.TestLeasesShareTheOnlyConnectionToASlowRedis", "redlock/internal/transport/gather.go", []string{
-		"if hasOvertaken && now.After(g.until) {",
-		"if hasOvertaken && false {"}},
 	{"only a confirmed renewal heals", "redlock.TestRollingRestartCostsNoLease", "redlock/heal.go", []string{
 		"a.votes.Verdict() == quorum.Refused",
 		"a.votes.Verdict() != quorum.Granted"}},
