@@ -14,7 +14,8 @@ import (
 //
 // The context of fn is cancelled with cause ErrLockLost when the lease is lost, and carries the fencing token: see
 // FencingTokenFrom. Do returns the error of fn, joined with ErrLockLost if the lease was lost meanwhile. If the lease
-// is not acquired, fn does not run, and Do returns the error of Lock.
+// is not acquired, fn does not run, and Do returns the error of Lock. Unlike [Lock.Unlock], Do does not wait for the release on a
+// node that is much farther than the majority.
 //
 // Do is not reentrant. With the context of fn, another Do or Lock for the same key returns ErrAlreadyHeld at once. With a context that
 // has another cancellation it waits, because it may be in a goroutine that outlives fn. After half a TTL it warns: see Config.Logger.
@@ -34,7 +35,7 @@ func (m *Manager) Do(ctx context.Context, key string, fn func(ctx context.Contex
 	}
 	defer func() {
 		wasHeld := l.Held()
-		released := l.Unlock(ctx)
+		released := l.unlock(ctx, nil, nearNodes)
 		var failure *QuorumError
 		isGone := errors.As(released, &failure) && failure.Gone()
 		if !wasHeld || isGone { // Any other failure of the release is not an error of the work.

@@ -23,7 +23,7 @@ func init() {
 			h, held, err := w.holder(ctx, ttl, x)
 			return h, held, x.result(), err
 		},
-		Release: func(ctx context.Context, l *Lock, e wire.Ending) error { return l.unlock(ctx, &e) },
+		Release: func(ctx context.Context, l *Lock, e wire.Ending) error { return l.unlock(ctx, &e, allNodes) },
 		ReleaseFor: func(ctx context.Context, w *Witness, ttl time.Duration, r wire.Request, dead Holder) error {
 			return w.releaseFor(ctx, ttl, r, dead)
 		},

@@ -31,7 +31,7 @@ type Event struct {
 	// Held is how long the lease has been held. It is 0 for Waiting, Waited, Acquired and Refused.
 	Held time.Duration
 
-	// Err is the reason for Refused, Missed, Lost and Released. It is nil otherwise, and for a release that every node confirmed.
+	// Err is the reason for Refused, Missed, Lost and Released. It is nil otherwise, and for a release in which no node failed.
 	Err error
 
 	// Dropped is how many events were dropped right before this one.

@@ -47,6 +47,9 @@ func WithAttempts(n int) LockOption {
 //
 // When the time is up they try a last time, which takes up to Config.OperationTimeout if Redis is silent. If that fails, they return
 // its *QuorumError, which is ErrNotAcquired. [QuorumError.Contended] tells another holder from an outage.
+//
+// On Redlock, a try is repeated up to five times if contenders have split the nodes, so that one of them gets the lease. That takes
+// milliseconds. While a node is silent, each repetition can take two OperationTimeouts.
 func WithMaxWait(d time.Duration) LockOption {
 	return func(o *lockOptions) { o.maxWait, o.limitsWait = d, true }
 }

@@ -24,10 +24,21 @@ import (
 //   - ErrInconclusive if the lease is released, but its loss cannot be ruled out, because a reply was lost;
 //   - ErrNotHeld if there is no lease;
 //   - ErrClosed if the Manager is closed, also during Unlock. Then the lease may be left to expire.
-func (l *Lock) Unlock(ctx context.Context) error { return l.unlock(ctx, nil) }
+func (l *Lock) Unlock(ctx context.Context) error { return l.unlock(ctx, nil, allNodes) }
+
+// releaseWait says for which nodes a release waits after a majority has confirmed it.
+type releaseWait uint8
+
+const (
+	allNodes  releaseWait = iota // The caller learns of every node that has failed.
+	nearNodes                    // A node that is much farther than the majority is released in the background.
+)
+
+// nearTime is how long the nearNodes have at least. It lets their releases arrive even if the program then exits.
+const nearTime = 5 * time.Millisecond
 
 // unlock implements Unlock. ending says how a candidate ends its term, and is nil for other callers.
-func (l *Lock) unlock(ctx context.Context, ending *wire.Ending) error {
+func (l *Lock) unlock(ctx context.Context, ending *wire.Ending, wait releaseWait) error {
 	if l.invalid != nil {
 		return l.invalid
 	}
@@ -42,7 +53,7 @@ func (l *Lock) unlock(ctx context.Context, ending *wire.Ending) error {
 		t.lease.entry.recordEnding(*ending, s == lost)
 		l.exchange.change(func() { l.exchange.asked.Rank = ending.Rank })
 	}
-	err := l.release(ctx, t, s)
+	err := l.release(ctx, t, s, wait)
 	if s == held {
 		l.reporter.released(t, was, err)
 	}
@@ -68,7 +79,7 @@ func (l *Lock) UnlockAfter(ctx context.Context, d time.Duration) error {
 }
 
 // release releases the lease of t on every node. The state s is that of t before Unlock.
-func (l *Lock) release(ctx context.Context, t *term, s state) error {
+func (l *Lock) release(ctx context.Context, t *term, s state, wait releaseWait) error {
 	if err := l.m.beginOperation(context.Background()); err != nil {
 		if s == lost {
 			err = errors.Join(ErrLockLost, err)
@@ -77,6 +88,10 @@ func (l *Lock) release(ctx context.Context, t *term, s state) error {
 	}
 	defer l.m.endOperation()
 
+	leastTime := l.m.cfg.OperationTimeout
+	if wait == nearNodes {
+		leastTime = min(nearTime, leastTime)
+	}
 	undone := l.m.release(ctx, t.lease, l.timeout(), func(int) bool { return true })
 	v, repliesLost := &undone.votes, 0
 	closed := undone.collect(context.Background(), undone.timeout, func(a answer) bool {
@@ -90,10 +105,16 @@ func (l *Lock) release(ctx context.Context, t *term, s state) error {
 		if v.Count(a.node, deleted, a.err) != quorum.Granted || v.Pending() == 0 {
 			return false
 		}
-		limit := max(2*time.Since(undone.start), l.m.cfg.OperationTimeout)
+		limit := max(2*time.Since(undone.start), leastTime)
 		undone.limitTime(limit)
 		return !slices.ContainsFunc(l.m.peers, func(p *peer) bool { return !v.Nodes[p.index].Answered && p.MayAnswerWithin(limit) })
 	})
+	farNodes := 0 // These nodes work, and were not waited for.
+	for _, p := range l.m.peers {
+		if wait == nearNodes && !v.Nodes[p.index].Answered && p.MayAnswerWithin(l.m.cfg.OperationTimeout) {
+			farNodes++
+		}
+	}
 	v.FailUnanswered(func(int) error { return errUnanswered })
 	// The SETs are not withdrawn earlier, because one that succeeds meanwhile proves that nobody else has the lease.
 	t.lease.withdrawCreates()
@@ -106,7 +127,7 @@ func (l *Lock) release(ctx context.Context, t *term, s state) error {
 		return v.error("release", l.key, ErrLockLost)
 	case v.Granted < l.m.Quorum():
 		return v.error("release", l.key, ErrInconclusive)
-	case v.Failed > repliesLost:
+	case v.Failed > repliesLost+farNodes:
 		return v.error("release", l.key, nil)
 	default:
 		if log := l.m.cfg.Logger.V(1); log.Enabled() {
