@@ -39,7 +39,8 @@ func (c *Config) newClient(a address, s *secrets) (client redis.UniversalClient,
 		DialerRetries: 1,
 		// Sending the client's identity would cost each connection another round trip.
 		DisableIdentity: true,
-		// Maintenance notifications would cost a round trip too, and go-redis would look the host up in NewClient.
+		// Maintenance notifications would cost a round trip too, and go-redis would look the host up in NewClient. Before v9.24 they
+		// can also give one connection two users.
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled, EndpointType: maintnotifications.EndpointTypeNone},
 	}
 	switch {

@@ -110,6 +110,9 @@
 // long as that server lives, and there are two leaders. The drawback is that an outage of DNS, or a server at maxclients, then ends
 // the term.
 //
+// Use go-redis v9.24 or later, or set the Mode of MaintNotificationsConfig to ModeDisabled, as a Connection does. When a provider
+// announces a move of the server, older versions can give one connection to two commands, so that a held lock is granted again.
+//
 // A Sentinel client needs short timeouts. To connect, go-redis asks its last Sentinel twice, then asks all Sentinels, and waits for
 // the slowest. With its defaults, one silent Sentinel delays it for longer than a lease lasts. Keep ReadTimeout and the Dialer's
 // timeout at half of DialTimeout:

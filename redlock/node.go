@@ -28,6 +28,9 @@ import (
 // the wait of an operation, but the client may wait longer: then the command keeps a goroutine and a connection. Set a ReadTimeout, or
 // ContextTimeoutEnabled. Leases need connections, so do not share a client with blocking commands that take the whole pool.
 //
+// Before go-redis v9.24, disable the client's MaintNotificationsConfig. During a provider's maintenance, those versions can give one
+// connection to two commands, so that a held lock is granted again.
+//
 // Hooks get commands that share a round trip as one pipeline, without the values of any caller's context. So a hook that takes a
 // tenant's prefix for keys from the context gives a lease two holders: put the tenant into the key instead. A fixed prefix works. To
 // trace a lock, put a span around the call. See https://github.com/ndyakov/go-redlock/blob/main/docs/locks.md#hooks-of-your-client.
