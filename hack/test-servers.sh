@@ -1,22 +1,18 @@
 #!/usr/bin/env bash
 # Tests with other servers. PARTS chooses among these, and arguments go to `go test`:
-#   packages   the tests of leases and elections, with Redis 8 and Valkey 8.1
-#   oldest     the lock delay, ReplicaAcks and the Redis user with Redis 6.2: REDIS_62_SERVER, or from conda-forge with micromamba
+#   packages   the tests of leases and elections, with Redis 8.8 and Valkey 9.1
+#   oldest     the lock delay, ReplicaAcks and the Redis user with Redis 6.2
 #   failovers  test/servers (TLS, Cluster, Sentinel, HAProxy, Redlock) and test/clients, with the redis-server on the PATH
-#   redis8     the same failovers with Redis 8
-#   valkey8    the same failovers with Valkey 8.1
-#   kvrocks    an election, a job and doctor with Kvrocks 2.14: KVROCKS_SERVER, or from conda-forge with micromamba
+#   redis8     the same failovers with Redis 8.8
+#   valkey9    the same failovers with Valkey 9.1
+#   kvrocks    an election, a job and doctor with Kvrocks 2.14
+# The servers come from conda-forge with micromamba, unless REDIS_8_SERVER, VALKEY_9_SERVER, REDIS_62_SERVER or KVROCKS_SERVER has a path.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 GO=${GO:-go}
 
 hack/ensure-redis.sh
-parts=${PARTS:-packages failovers redis8 valkey8 kvrocks}
-if [[ $parts =~ packages|redis8|valkey8 ]]; then
-	servers=$(hack/servers.sh)
-	redis=$(sed -n 's/^REDIS_SERVER=//p' <<<"$servers")
-	valkey=$(sed -n 's/^VALKEY_SERVER=//p' <<<"$servers")
-fi
+parts=${PARTS:-packages failovers redis8 valkey9 kvrocks}
 unset REDIS_SERVER VALKEY_SERVER REDIS_ADDR REDLOCK_REDIS_ADDRS
 export REDISTEST_REQUIRED=1
 
@@ -32,11 +28,13 @@ on() {
 }
 
 packages() {
+	redis=$(newest_redis)
+	valkey=$(newest_valkey)
 	set -- -tags long -p 2 "$@" ./redlock/... ./internal/wire ./resourcelock ./election ./test/acl
 	# This is also the one run without the race detector, in which the tests with many clients have their full size.
 	REDIS_SERVER=$redis on "Redis 8" "$@"
 	tests=$(sed -n 's/.*"Test":"\([^"/]*\).*"Output":".*: started .* at 127.*/\1/p' "$events" | sort -u | paste -sd '|' -)
-	VALKEY_SERVER=$valkey on "Valkey 8" -run "^($tests)\$" "$@" # only those that start a server
+	VALKEY_SERVER=$valkey on "Valkey 9" -run "^($tests)\$" "$@" # only those that start a server
 }
 
 # from_conda FOLDER PROGRAM VERSION VARIABLE: prints the path of a server, which it installs once unless the variable names one.
@@ -49,6 +47,9 @@ from_conda() {
 	fi
 	echo "$server"
 }
+
+newest_redis() { from_conda redis-8.8 redis-server 8.8 REDIS_8_SERVER; }
+newest_valkey() { from_conda valkey-9.1 valkey-server 9.1 VALKEY_9_SERVER; }
 
 oldest() {
 	server=$(from_conda redis-6.2 redis-server 6.2 REDIS_62_SERVER)
@@ -65,8 +66,16 @@ failovers_on() {
 # Slow answers, processes and lookups, the load and imitated services test the client, whatever the server is.
 of_the_client='^Test(Slow|Idle|Service)'
 failovers() { failovers_on "" "$@"; }
-redis8() { REDIS_SERVER=$redis failovers_on "Redis 8" -skip "$of_the_client" "$@"; }
-valkey8() { VALKEY_SERVER=$valkey failovers_on "Valkey 8" -skip "$of_the_client" "$@"; }
+
+redis8() {
+	server=$(newest_redis)
+	REDIS_SERVER=$server failovers_on "Redis 8" -skip "$of_the_client" "$@"
+}
+
+valkey9() {
+	server=$(newest_valkey)
+	VALKEY_SERVER=$server failovers_on "Valkey 9" -skip "$of_the_client" "$@"
+}
 
 kvrocks() {
 	server=$(from_conda kvrocks-2.14 kvrocks 2.14 KVROCKS_SERVER)
@@ -75,7 +84,7 @@ kvrocks() {
 
 for part in $parts; do
 	case $part in
-	packages | oldest | failovers | redis8 | valkey8 | kvrocks) "$part" "$@" ;;
-	*) echo "PARTS has $part: want packages, oldest, failovers, redis8, valkey8 or kvrocks" >&2; exit 1 ;;
+	packages | oldest | failovers | redis8 | valkey9 | kvrocks) "$part" "$@" ;;
+	*) echo "PARTS has $part: want packages, oldest, failovers, redis8, valkey9 or kvrocks" >&2; exit 1 ;;
 	esac
 done

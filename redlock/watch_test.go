@@ -2,12 +2,16 @@ package redlock_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
+	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
+	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -91,9 +95,6 @@ func TestRenewDeadlineIsKept(t *testing.T) {
 // Two nodes answer reads but refuse writes. Each attempt acquires the third node, and releases it.
 func TestWaitersForNodesThatRefuseToWriteDoNotWakeThemselves(t *testing.T) {
 	s := newSite(t, 3)
-	for _, srv := range s.servers[1:] {
-		must.Succeed(t, srv.Client().ConfigSet(t.Context(), "maxmemory", "1").Err())
-	}
 	m := s.manager(t, redlock.Config{})
 	w := m.Watch("k")
 	defer w.Close()
@@ -102,7 +103,12 @@ func TestWaitersForNodesThatRefuseToWriteDoNotWakeThemselves(t *testing.T) {
 		must.Succeed(t, w.Wait(t.Context(), 300*time.Millisecond))
 		return time.Since(begin) >= 300*time.Millisecond
 	}
-	for !patient() { // not subscribed everywhere yet
+	for _, srv := range s.servers { // The subscriptions come first, because a full Redis 8.8 refuses them.
+		wait.For(t, "the node has a subscriber", func() bool { return subscribers(t, srv, "k") == 1 })
+	}
+	wait.For(t, "the Watch has heard of its subscriptions", patient)
+	for _, srv := range s.servers[1:] {
+		must.Succeed(t, srv.Client().ConfigSet(t.Context(), "maxmemory", "1").Err())
 	}
 	for range 3 {
 		if err := m.NewLock("k", redlock.WithAttempts(1)).TryLock(t.Context()); !errors.Is(err, redlock.ErrNotAcquired) {
@@ -112,4 +118,31 @@ func TestWaitersForNodesThatRefuseToWriteDoNotWakeThemselves(t *testing.T) {
 			t.Error("woken for nothing")
 		}
 	}
+}
+
+// Redis 8.8 refuses SUBSCRIBE while it is full. Older versions accept it.
+func TestWatchOfAFullServerHearsReleasesOnceThereIsRoom(t *testing.T) {
+	s := redistest.Start(t)
+	m := realManager(t, connect(t, s), redlock.Config{})
+	holder := m.NewLock("k", redlock.WithExpiry(time.Hour))
+	must.Succeed(t, holder.TryLock(t.Context()))
+	must.Succeed(t, s.Client().ConfigSet(t.Context(), "maxmemory", "1").Err())
+	w := m.Watch("k")
+	defer w.Close()
+	wait.For(t, "the server has answered SUBSCRIBE", func() bool {
+		return strings.Contains(s.Client().Info(t.Context(), "commandstats").Val(), "cmdstat_subscribe:")
+	})
+
+	must.Succeed(t, s.Client().ConfigSet(t.Context(), "maxmemory", "0").Err())
+	wait.For(t, "the server has a subscriber", func() bool { return subscribers(t, s, "k") == 1 })
+	mustRelease(t, holder)
+	wait.For(t, "the Watch hears of the release", func() bool {
+		must.Succeed(t, w.Wait(t.Context(), time.Second))
+		return w.Released()
+	})
+}
+
+func subscribers(t *testing.T, s *redistest.Server, key string) int64 {
+	channel := wire.ReleaseChannel(key)
+	return s.Client().PubSubNumSub(t.Context(), channel).Val()[channel]
 }
