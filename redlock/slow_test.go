@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"reflect"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -156,60 +155,6 @@ func TestManyLeasesLeaveASilentServerForItsSuccessor(t *testing.T) {
 		synctest.Wait()
 		for _, l := range locks {
 			must.Succeed(t, l.Err())
-		}
-	})
-}
-
-// A lease whose renewal is answered late is soon due again, so it could keep the only connection for itself.
-func TestLeasesShareTheOnlyConnectionToASlowRedis(t *testing.T) {
-	for _, answer := range []time.Duration{700 * time.Millisecond, 1500 * time.Millisecond, 2 * time.Second} {
-		for _, leases := range []int{1, 2, 7} {
-			t.Run(fmt.Sprintf("%d leases, %v", leases, answer), func(t *testing.T) {
-				inVirtualTimeOn(t, 1, func(t *testing.T, w world) { wantLeasesToShareAConnection(t, w, leases, answer) })
-			})
-		}
-	}
-}
-
-func wantLeasesToShareAConnection(t *testing.T, w world, leases int, answer time.Duration) {
-	link := bubble.NewLink(w[0])
-	var slow atomic.Bool
-	m := manager(t, []redlock.Node{clientOfSentinels(t, link, &slow)}, redlock.Config{Expiry: 15 * time.Second})
-	var locks []*redlock.Lock
-	for i := range leases {
-		locks = append(locks, m.NewLock(fmt.Sprint(i), redlock.WithAutoRenew(2*time.Second), redlock.WithRenewDeadline(10*time.Second)))
-		must.Succeed(t, locks[i].TryLock(t.Context()))
-		time.Sleep(250 * time.Millisecond)
-	}
-	time.Sleep(3 * time.Second)
-
-	slow.Store(true)
-	link.Delay(bubble.ToClient, answer)
-	time.Sleep(30 * time.Second)
-	for i, l := range locks {
-		if !l.Held() {
-			t.Errorf("lease %d is lost: %v", i, l.Err())
-		}
-	}
-	slow.Store(false)
-	link.Delay(bubble.ToClient, 0)
-	time.Sleep(20 * time.Second)
-}
-
-// clientOfSentinels returns a client that is set up as package connect does for Sentinel. It gets no new connection while slow is set.
-func clientOfSentinels(t *testing.T, link *bubble.Link, slow *atomic.Bool) *redis.Client {
-	return link.Client(t, func(o *redis.Options) {
-		o.ReadTimeout, o.DialTimeout, o.ContextTimeoutEnabled = 5*time.Second, 15*time.Second, true
-		o.PoolSize, o.DialerRetries = 128, 1
-		if size := reflect.ValueOf(o).Elem().FieldByName("PipelinePoolSize"); size.CanInt() {
-			size.SetInt(-1)
-		}
-		o.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) {
-			if slow.Load() {
-				<-ctx.Done()
-				return nil, ctx.Err()
-			}
-			return link.Dial(ctx)
 		}
 	})
 }

@@ -4,6 +4,7 @@ package servers
 
 import (
 	"net"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -18,19 +19,21 @@ type sluggish struct {
 	address string
 	primary *redistest.Server
 	proxies []*redistest.Proxy
+
+	hasSentinels bool
 }
 
 func sluggishServer(t *testing.T) sluggish {
 	s := redistest.Start(t)
 	p := redistest.NewProxy(t, s.Addr())
-	return sluggish{p.Addr(), s, []*redistest.Proxy{p}}
+	return sluggish{address: p.Addr(), primary: s, proxies: []*redistest.Proxy{p}}
 }
 
 // sluggishSentinel has proxies that only the candidates use: Sentinels that got slow answers would fail over. The proxies rewrite
 // the ports that the Sentinels name, so that no candidate finds a faster way.
 func sluggishSentinel(t *testing.T) sluggish {
 	d := redistest.StartSentinel(t)
-	s := sluggish{primary: d.Primary()}
+	s := sluggish{primary: d.Primary(), hasSentinels: true}
 	servers := append([]*redistest.Server{s.primary}, d.Sentinels()...)
 	for _, server := range servers {
 		s.proxies = append(s.proxies, redistest.NewProxy(t, server.Addr()))
@@ -74,18 +77,22 @@ const pastTheLease = 21 * time.Second
 func TestSlowAnswersCostNoTerm(t *testing.T) {
 	t.Parallel()
 	whenSlow(t, func(t *testing.T, s sluggish, answer time.Duration) {
-		locks := holdTwoLeases(t, s.address)
+		kinds, leases := allKinds, 2
+		if s.hasSentinels && answer >= 2*time.Second { // docs/redis.md#on-every-set-up promises this only to a process with one lease.
+			kinds, leases = []kind{byCommand, byElector, byLeaderElector}, 1
+		}
+		locks := holdLeases(t, s.address, leases)
 		// The first run meets a Manager that does not know yet how slow Redis is: one attempt fails, and the job pauses. Then it
 		// needs a read, the acquisition, another read and a write; two answers for a login; and two for scripts that are not loaded.
 		const failedAttempt, longestPause = 500 * time.Millisecond, 3 * time.Second
 		job := newTicker(t, at(s.address), 10*answer, failedAttempt+longestPause+8*answer+slack).start(redlock.Config{})
-		f := newField(t, at(s.address), defaults, redlock.Config{}, allKinds...).start()
+		f := newField(t, at(s.address), defaults, redlock.Config{}, kinds...).start()
 		failed := time.Now()
 		s.delay(answer)
 		time.Sleep(pastTheLease)
 		for _, l := range locks {
 			if !l.Held() {
-				t.Errorf("one of two leases of a Manager is lost: %v", l.Err())
+				t.Errorf("one of %d leases of a Manager is lost: %v", leases, l.Err())
 			}
 		}
 		f.wantKept(failed, 10*answer)
@@ -93,11 +100,11 @@ func TestSlowAnswersCostNoTerm(t *testing.T) {
 	})
 }
 
-// holdTwoLeases takes two leases whose renewals are due at different times. So their Manager needs only one connection while Redis is fast.
-func holdTwoLeases(t *testing.T, address string) (locks []*redlock.Lock) {
+// holdLeases takes n leases whose renewals are due at different times. So their Manager needs only one connection while Redis is fast.
+func holdLeases(t *testing.T, address string, n int) (locks []*redlock.Lock) {
 	m := open(t, address, redlock.Config{Expiry: 15 * time.Second})
-	for _, name := range []string{"/a", "/b"} {
-		l := m.NewLock(redistest.Key(t)+name, redlock.WithAutoRenew(2*time.Second), redlock.WithRenewDeadline(10*time.Second))
+	for i := range n {
+		l := m.NewLock(redistest.Key(t)+strconv.Itoa(i), redlock.WithAutoRenew(2*time.Second), redlock.WithRenewDeadline(10*time.Second))
 		must.Succeed(t, l.Lock(t.Context()))
 		locks = append(locks, l)
 		time.Sleep(time.Second)

@@ -63,7 +63,7 @@ func (s *sender) execute(commands []*Command, inReserve bool) {
 	pipe := p.Pipeline()
 	appendCommands(ctx, pipe, commands)
 	_, err = pipe.Exec(ctx)
-	s.recordRoundTrip(commands[0].sentAt(), err)
+	s.health.recordRoundTrip(commands[0].sentAt(), err)
 	for _, c := range commands {
 		s.complete(c, err)
 	}
@@ -87,7 +87,7 @@ func (s *sender) executeAndCheck(ctx context.Context, commands []*Command, waits
 		checkReplicas = s.appendWait(ctx, pipe)
 	}
 	_, batchErr := pipe.Exec(ctx)
-	s.recordRoundTrip(commands[0].sentAt(), batchErr)
+	s.health.recordRoundTrip(commands[0].sentAt(), batchErr)
 	unconfirmed, changed := checkReplicas(), false
 	if info != nil {
 		now, _ := identityIn(info)
@@ -143,7 +143,7 @@ func appendCommand(ctx context.Context, pipe redis.Pipeliner, args ...wire.Arg) 
 func (s *sender) executeOne(ctx context.Context, node Processor, c *Command) {
 	if node == nil {
 		v, err := c.runOnBasicNode(ctx, s.client)
-		s.recordRoundTrip(c.sentAt(), err)
+		s.health.recordRoundTrip(c.sentAt(), err)
 		if c.NeedsInfo && hasCode(err, wire.NoInfo) {
 			c.cmd.SetErr(err)
 			s.complete(c, err)
@@ -156,7 +156,7 @@ func (s *sender) executeOne(ctx context.Context, node Processor, c *Command) {
 		return
 	}
 	err := node.Process(ctx, noRetry{c.cmd})
-	s.recordRoundTrip(c.sentAt(), err)
+	s.health.recordRoundTrip(c.sentAt(), err)
 	if c.asksTTL && errors.Is(c.cmd.Err(), redis.Nil) {
 		_ = node.Process(ctx, noRetry{c.ttl})
 	}

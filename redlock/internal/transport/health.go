@@ -25,9 +25,13 @@ const (
 	slowRoundTrips = 5
 )
 
-// recordRoundTrip records how long the answer to a batch took. A batch without an answer counts as zero.
-func (h *health) recordRoundTrip(took time.Duration) {
-	h.slowest.Store(max(int64(took), h.slowest.Load()/2))
+// recordRoundTrip records the end of a batch that was sent at this time.
+func (h *health) recordRoundTrip(sent time.Time, err error) {
+	slowest := time.Duration(h.slowest.Load() / 2)
+	if err == nil || IsReply(err) {
+		slowest = max(slowest, time.Since(sent))
+	}
+	h.slowest.Store(int64(slowest))
 }
 
 // AnswerTimeout returns how long a caller should wait for an answer. Only a slow answer makes that time longer than the Timeout: silence

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
-
-	"github.com/ndyakov/go-redlock/internal/backoff"
 )
 
 // This file queues commands. A command is sent with all others that are queued at that moment, in one round trip. A command that finds the
@@ -72,7 +70,6 @@ type sender struct {
 	ordinary  commandQueue
 	inFlight  int
 	lastStart time.Time
-	gathering gathering
 	roundTrip time.Duration // roundTrip is a moving average over the batches that were answered.
 	timer     *time.Timer   // timer is set while a batch waits for its start.
 	idle      bool          // A goroutine waits for more commands.
@@ -123,7 +120,7 @@ func (s *sender) startIfDue() {
 		spacing = fastSpacing
 	}
 	spacing = min(spacing<<max(0, s.inFlight-usual), s.maxSpacing)
-	if wait := max(spacing-time.Since(s.lastStart), time.Until(s.gathering.until)); wait > 0 {
+	if wait := spacing - time.Since(s.lastStart); wait > 0 {
 		s.timer = time.AfterFunc(wait, s.onTimer)
 		return
 	}
@@ -197,19 +194,10 @@ func (s *sender) next(b *batch) bool {
 	}
 	clear(b.commands)
 	b.commands, b.rejected = b.commands[:0], nil
-	s.gathering.recordEnd(b.sent)
-	if wait := s.gathering.until.Sub(now); wait > 0 {
-		s.mu.Unlock()
-		backoff.Sleep(s.Closing, wait)
-		s.mu.Lock()
-	}
 	if s.queued() == 0 && !s.waitForMore() {
 		return false
 	}
 	b.sent = time.Now()
-	if !s.clientBatches {
-		s.gathering.recordSend(b.sent)
-	}
 	for bytes := 0; s.queued() > 0 && len(b.commands) < s.maxBatch && bytes < maxBatchBytes; {
 		c := s.pop()
 		if why := c.markSent(b.sent); why != nil {
