@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"go/build"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -45,9 +46,9 @@ var errNotBuilt = errors.New("it cannot be built")
 func run(ctx context.Context, dir, overlay, pkg string, tests ...string) (out []byte, err error) {
 	binary := filepath.Join(dir, "mutant.test")
 	// Without optimisation and symbols: building takes longer than the tests.
-	build := exec.CommandContext(ctx, "go", "test", "-c", "-tags=long", "-vet=off", "-ldflags=-s -w",
+	compile := exec.CommandContext(ctx, "go", "test", "-c", "-tags=long", "-vet=off", "-ldflags=-s -w",
 		"-gcflags="+module+"/...=-N -l -dwarf=false", "-overlay", overlay, "-o", binary, "./"+pkg)
-	if out, err := build.CombinedOutput(); err != nil {
+	if out, err := compile.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("%w: %w\n%s", errNotBuilt, err, out)
 	}
 	test := exec.CommandContext(ctx, binary, "-test.run=^("+strings.Join(tests, "|")+")$", "-test.failfast", "-test.timeout=5m")
@@ -81,22 +82,39 @@ func findFault(out []byte) []string {
 	return nil
 }
 
-// checkTexts reports every mutant whose text or test is not in the sources.
+// checkTexts reports every mutant whose text is not in the sources, or whose test is not in the gate.
 func checkTexts(chosen []mutant) error {
 	var stale []error
 	for _, m := range chosen {
 		_, err := m.broken()
-		stale = append(stale, err)
-		pkg, test, _ := strings.Cut(m.by, ".")
-		files, _ := filepath.Glob(pkg + "/*_test.go")
-		if !slices.ContainsFunc(files, func(file string) bool {
-			text, _ := os.ReadFile(file)
-			return strings.Contains(string(text), "\nfunc "+test+"(")
-		}) {
-			stale = append(stale, fmt.Errorf("%q: there is no test %s", m.name, m.by))
-		}
+		stale = append(stale, err, m.checkTestIsInGate())
 	}
 	return errors.Join(stale...)
+}
+
+// checkTestIsInGate returns an error unless `make test` or `make test-long` runs the mutant's test. Together they run every file
+// that needs no other build tag than long, and builds both with and without the race detector.
+func (m mutant) checkTestIsInGate() error {
+	pkg, test, _ := strings.Cut(m.by, ".")
+	files, _ := filepath.Glob(pkg + "/*_test.go")
+	i := slices.IndexFunc(files, func(file string) bool {
+		text, _ := os.ReadFile(file)
+		return strings.Contains(string(text), "\nfunc "+test+"(")
+	})
+	if i < 0 {
+		return fmt.Errorf("%q: there is no test %s", m.name, m.by)
+	}
+	if !buildsWith(files[i], "long") || !buildsWith(files[i], "long", "race") {
+		return fmt.Errorf("%q: the build tags of %s keep %s out of the gate", m.name, files[i], test)
+	}
+	return nil
+}
+
+func buildsWith(file string, tags ...string) bool {
+	target := build.Default
+	target.BuildTags = tags
+	matches, _ := target.MatchFile(filepath.Split(file))
+	return matches
 }
 
 // checkTests runs all named tests with the real library. A test that fails there cannot find a mutant.

@@ -260,6 +260,11 @@ var mutants = append([]mutant{
 		"	t.running.Wait()\n",
 		""}},
 
+	// Exclusion: the ticks of jobs.
+	{"a tick runs twice", "cronjob.TestTickRunsOnceWhateverTheClocksAndSendsNothingInBetween", "cronjob/plan.go", []string{
+		"		l.Waiting = time.Time{}\n		l.beginRun(tick, job, f)\n",
+		"		if l.Tick.Equal(tick) {\n			l.Waiting = time.Time{}\n		}\n		l.beginRun(tick, job, f)\n"}},
+
 	// Ranks.
 	{"a free lease goes to the fastest", "election.TestFreeLeaseGoesToTheBestCandidate", scripts + "delayed_acquire.lua", []string{
 		"left <= 0 and yield_to_better(node, caller)",

@@ -27,7 +27,7 @@ type result struct {
 func main() {
 	only := flag.String("only", "", "run the mutants whose name, file or tests contain this")
 	jobs := flag.Int("jobs", runtime.NumCPU(), "how many to hunt for at a time")
-	isCheck := flag.Bool("check", false, "only check that the text and the test of each mutant are in the sources")
+	isCheck := flag.Bool("check", false, "only check that the text of each mutant is in the sources, and its test in the gate")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
