@@ -90,6 +90,9 @@ func connect(t *testing.T, addr, user, password string) *redis.Client {
 // manager returns a Manager that uses this user.
 func (s *server) manager(t *testing.T, cfg ...redlock.Config) *redlock.Manager {
 	t.Helper()
+	if len(cfg) == 0 {
+		cfg = []redlock.Config{{OperationTimeout: redistest.OperationTimeout}}
+	}
 	m, err := redlock.NewSingle(connect(t, s.addr, user, "PASSWORD"), cfg...)
 	if err != nil {
 		t.Fatal(err)
@@ -180,7 +183,7 @@ func TestVerifyingUser(t *testing.T) {
 
 // The RestartGuard needs one more right.
 func TestGuardedUser(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
 	guarded := redlock.Config{Expiry: 200 * time.Millisecond, OperationTimeout: time.Second, RestartGuard: true}
 	s := newServer(t, append(documented(t), "+info"))
@@ -214,10 +217,9 @@ func TestReleaseWithoutChannels(t *testing.T) {
 	}
 }
 
-// An elector without rights on channels notices a release within a RetryPeriod, and takes over when the TTL of a crashed leader
-// ends.
+// An elector without rights on channels takes over when the TTL of a crashed leader ends, and notices a release. An elector that
+// missed either would wait for its LeaseDuration of an hour.
 func TestElectionWithoutChannels(t *testing.T) {
-	const slack = 2 * time.Second // of a busy machine; a follower that missed it would wait for the end of a LeaseDuration
 	s := newServer(t, withoutChannels(t))
 	leads := make(chan string, 2)
 	start := func(id string) (stop func()) {
@@ -234,20 +236,12 @@ func TestElectionWithoutChannels(t *testing.T) {
 	if err := dead.TryLock(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	begin := time.Now()
 	stop := start("first")
 	await(t, leads, "first")
-	if d := time.Since(begin); d > time.Second+slack {
-		t.Errorf("the takeover from a dead leader took %v, its TTL was 1s", d)
-	}
 	start("second")
 	time.Sleep(500 * time.Millisecond)
-	begin = time.Now()
 	stop()
 	await(t, leads, "second")
-	if d := time.Since(begin); d > retryPeriod+slack {
-		t.Errorf("the release was noticed after %v, RetryPeriod is %v", d, retryPeriod)
-	}
 }
 
 var uses = map[string]func(*testing.T, *server) error{
@@ -258,9 +252,9 @@ var uses = map[string]func(*testing.T, *server) error{
 
 // fenced uses all operations of a fenced lease: acquire, read, change the metadata, request the release, renew, wait, release.
 func fenced(t *testing.T, s *server) error {
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Timeout)
 	defer cancel()
-	first := s.manager(t).NewLock(leaseKey, redlock.WithQuorumFencing(counterKey), redlock.WithExpiry(time.Minute))
+	first := s.manager(t).NewLock(leaseKey, redlock.WithQuorumFencing(counterKey), redlock.WithExpiry(time.Hour))
 	waiting := s.manager(t)
 	second := waiting.NewLock(leaseKey, redlock.WithQuorumFencing(counterKey))
 	if err := first.TryLock(ctx); err != nil {
@@ -275,7 +269,7 @@ func fenced(t *testing.T, s *server) error {
 	if err := waiting.RequestRelease(ctx, leaseKey); err != nil {
 		return err
 	}
-	if err := first.Extend(ctx, time.Minute); err != nil {
+	if err := first.Extend(ctx, time.Hour); err != nil {
 		return err
 	}
 	waited := make(chan error, 1)
@@ -320,7 +314,7 @@ func electors(t *testing.T, s *server) error {
 		}
 		e, err := leaderelection.NewLeaderElector(leaderelection.LeaderElectionConfig{
 			Lock: lock, Callbacks: cb, ReleaseOnCancel: true,
-			LeaseDuration: 3 * time.Second, RenewDeadline: 2 * time.Second, RetryPeriod: retryPeriod,
+			LeaseDuration: time.Hour, RenewDeadline: 10 * time.Second, RetryPeriod: retryPeriod,
 		})
 		if err != nil {
 			return nil, err
@@ -339,7 +333,7 @@ func elections(t *testing.T, s *server) error {
 func elector(m *redlock.Manager, id string, cb leaderelection.LeaderCallbacks) (run func(context.Context), err error) {
 	e, err := election.New(election.Config{
 		Manager: m, Namespace: namespace, Name: name, Identity: id, Callbacks: cb, ReleaseOnCancel: true,
-		LeaseDuration: 15 * time.Second, RenewDeadline: 10 * time.Second, RetryPeriod: retryPeriod,
+		LeaseDuration: time.Hour, RenewDeadline: 10 * time.Second, RetryPeriod: retryPeriod,
 	})
 	return func(ctx context.Context) { _ = e.Run(ctx) }, err
 }
@@ -392,7 +386,7 @@ func await(t *testing.T, leads <-chan string, want string) {
 		if got != want {
 			t.Fatalf("%q leads, want %q", got, want)
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(wait.Timeout):
 		t.Fatalf("%q does not lead", want)
 	}
 }

@@ -41,7 +41,7 @@ func TestUserOfShards(t *testing.T) {
 func member(s *server, t *testing.T, identity string) shards.Config {
 	return shards.Config{
 		Manager: s.manager(t), Namespace: namespace, Name: name, Shards: 2, Identity: identity,
-		LeaseDuration: 3 * time.Second, RenewDeadline: 2 * time.Second, RetryPeriod: retryPeriod,
+		LeaseDuration: time.Hour, RenewDeadline: 10 * time.Second, RetryPeriod: retryPeriod,
 		Work: func(ctx context.Context, _ int) error { <-ctx.Done(); return nil },
 	}
 }
