@@ -17,15 +17,9 @@ import (
 // shortLease lets a tick be taken over before the next one is due.
 const shortLease = "--lease-duration=4s"
 
-// Both tests are long and judge times, so they run beside each other and beside no other test.
-func TestCronControllerAndGracefulHandover(t *testing.T) {
-	t.Run("ticks", testCronControllerCompletesEachDueTickOnce)
-	t.Run("handover", testGracefulHandover)
-}
-
-func testCronControllerCompletesEachDueTickOnce(t *testing.T) {
+// This test judges times, so it runs beside no other test.
+func TestCronControllerCompletesEachDueTickOnce(t *testing.T) {
 	c := newCronCluster(t)
-	t.Parallel() // not before: the compiler would disturb the other test
 	for range 3 {
 		c.start()
 	}

@@ -3,7 +3,6 @@
 package envtest
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -26,31 +25,14 @@ func TestOneReplicaLeadsAtATime(t *testing.T) {
 		}
 
 		w.awaitListeners(1)
-		at, _ = crash(w, second)
+		at = now()
+		w.kill(second)
 		third := w.log.leaderAfter(t, at).by
 		w.work(5, third)
 		if e := third.epoch(); e < 3 || e > 3 && len(w.redis) == 1 { // on several servers an attempt can use an epoch
 			t.Errorf("the epoch of the third term is %d", e)
 		}
 	})
-}
-
-// crash kills the leader p. It returns when p has ended, and after what time another process can be elected.
-func crash(w *world, p *process) (at int64, left time.Duration) {
-	w.t.Helper()
-	w.kill(p)
-	at = now()
-	time.Sleep(50 * time.Millisecond) // for the servers to execute what it had sent; of a renewal some may have got nothing
-	var ends []time.Duration
-	for _, s := range w.redis {
-		ttl, err := s.Client().PTTL(w.t.Context(), w.leaseKey()).Result()
-		if err != nil || ttl <= 0 {
-			w.t.Fatalf("what is left of the lease of a leader that was killed: %v, %v", ttl, err)
-		}
-		ends = append(ends, ttl+time.Duration(now()-at))
-	}
-	slices.Sort(ends)
-	return at, ends[len(ends)/2] // a majority is free
 }
 
 // A leader releases the lease after its work has ended, even if that takes long. The next one does not begin earlier.

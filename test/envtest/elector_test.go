@@ -112,7 +112,7 @@ func (m *ledManager) term(t *testing.T) (context.Context, uint64) {
 // An Elector in a manager leads, hands over after StepDown and when the manager stops, and releases the lease at the end.
 func TestElectorInAManager(t *testing.T) {
 	t.Parallel()
-	inBoth(t, short, func(t *testing.T, w *world) {
+	inBoth(t, endless, func(t *testing.T, w *world) {
 		installFence(t, w.api, w.namespace)
 		cm := fencedObject(w.namespace, "cm", "")
 		if err := w.api.Create(t.Context(), cm); err != nil {
@@ -158,7 +158,7 @@ func TestElectorInAManager(t *testing.T) {
 // reads the object again, and then writes it.
 func TestFenceRefusesAStaleLeaderWithAFreshRead(t *testing.T) {
 	t.Parallel()
-	inBoth(t, short, func(t *testing.T, w *world) {
+	inBoth(t, full, func(t *testing.T, w *world) {
 		installFence(t, w.api, w.namespace)
 		cm := fencedObject(w.namespace, "cm", "")
 		if err := w.api.Create(t.Context(), cm); err != nil {

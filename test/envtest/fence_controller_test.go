@@ -19,28 +19,36 @@ import (
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/fenced"
 	"github.com/ndyakov/go-redlock/internal/backoff"
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
+type fencedWrite func(context.Context, *fenced.Client) error
+
 // inTerm calls write in a new term of an election.
-func (w *world) inTerm(name string, write func(context.Context, *fenced.Client) error) error {
+func (w *world) inTerm(name string, write fencedWrite) error {
 	api, err := fenced.Fence{}.Client(w.api, election.EpochFrom)
 	if err != nil {
 		return err
 	}
 	cfg := election.Config{Manager: w.manager(), Namespace: w.namespace, Name: name, QuorumFencing: true}
-	return election.Lead(w.t.Context(), cfg, func(ctx context.Context) error {
+	return election.Lead(w.t.Context(), cfg, func(ctx context.Context) error { return write(ctx, api) })
+}
+
+// awaitingStepDown keeps the term after a write has failed, until the leader is told to step down or the limit has passed.
+func awaitingStepDown(write fencedWrite, limit time.Duration) fencedWrite {
+	return func(ctx context.Context, api *fenced.Client) error {
 		err := write(ctx, api)
 		if err != nil {
-			backoff.Sleep(ctx, time.Second) // in which it would be told to step down
+			backoff.Sleep(ctx, limit)
 		}
 		return err
-	})
+	}
 }
 
 func TestLeaderGetsATermAboveARestoredObject(t *testing.T) {
 	inBoth(t, short, func(t *testing.T, w *world) {
 		installFence(t, w.api, w.namespace)
-		for name, write := range map[string]func(context.Context, *fenced.Client) error{
+		for name, write := range map[string]fencedWrite{
 			"update": func(ctx context.Context, c *fenced.Client) error {
 				return c.Update(ctx, fencedObject(w.namespace, "update", "57"))
 			},
@@ -52,7 +60,7 @@ func TestLeaderGetsATermAboveARestoredObject(t *testing.T) {
 			},
 		} {
 			checkRefused(t, w.api.Create(t.Context(), fencedObject(w.namespace, name, "57")), "")
-			if err := w.inTerm(name, write); !errors.Is(err, election.ErrSteppedDown) {
+			if err := w.inTerm(name, awaitingStepDown(write, wait.Timeout)); !errors.Is(err, election.ErrSteppedDown) {
 				t.Errorf("%s in the first term: %v", name, err)
 			}
 			checkRefused(t, w.inTerm(name, write), "")
@@ -68,7 +76,7 @@ func TestEpochOfAnotherShardIsExplainedAndCanBeReset(t *testing.T) {
 	cm := fencedObject(w.namespace, "shared", "")
 	update := func(ctx context.Context, c *fenced.Client) error { return c.Update(ctx, cm) }
 	checkRefused(t, errors.Join(w.api.Create(t.Context(), cm), w.inTerm("group/0", update), w.inTerm("group/0", update)), "")
-	err := w.inTerm("group/1", update)
+	err := w.inTerm("group/1", awaitingStepDown(update, time.Second))
 	if !errors.Is(err, fenced.ErrStale) || errors.Is(err, election.ErrSteppedDown) || !strings.Contains(err.Error(), `group/0", and cannot be compared`) {
 		t.Error(err)
 	}
@@ -118,4 +126,22 @@ func TestFencedClientDoesWhatThePlainOneDoes(t *testing.T) {
 	if err := api.Create(ctx, review); err != nil || !review.Status.Allowed {
 		t.Errorf("the review says %v: %v", review.Status, err)
 	}
+}
+
+func TestFencedClientOfAnOperatorWritesWithAndWithoutEpochs(t *testing.T) {
+	besideLease(t, full, func(t *testing.T, w *world, by lockKind) {
+		installFence(t, w.api, w.namespace)
+		cm := fencedObject(w.namespace, "cm", "")
+		checkRefused(t, w.api.Create(t.Context(), cm), "")
+		p := w.startPod(by, func(p *plan) { p.Operator.Writes = cm.Name })
+		p.await("wrote")
+		epoch, lines := "1", 0
+		if by == byLease {
+			epoch, lines = "", 1
+		}
+		checkEpoch(t, w.api, cm, epoch)
+		if n := p.stopAndCount("Writes are not fenced"); n != lines {
+			t.Errorf("%d lines say that writes are not fenced, want %d", n, lines)
+		}
+	})
 }

@@ -49,7 +49,6 @@ func run(m *testing.M) int {
 	if err := goleak.Find(append(leftover.OfControllers(), before, pooled, dialing)...); err != nil && code == 0 {
 		code = fail(err)
 	}
-	times.print()
 	return code
 }
 

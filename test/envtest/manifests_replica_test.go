@@ -68,8 +68,7 @@ func deploy(t *testing.T, all manifests, binary string) *deployment {
 		}
 		d.args = append(d.args, arg)
 	}
-	// The short lease lets the tests take seconds.
-	d.args = append(d.args, "--kubeconfig="+d.account(all), "--leader-elect-redis-lease-duration=3s")
+	d.args = append(d.args, "--kubeconfig="+d.account(all))
 	return d
 }
 
@@ -200,9 +199,9 @@ func (r *replica) signal(sig syscall.Signal) {
 }
 
 // exit waits for the end, and returns nil if the exit code is 0.
-func (r *replica) exit(within time.Duration) error {
+func (r *replica) exit() error {
 	r.d.t.Helper()
-	wait.Within(r.d.t, within, r.name+" exits", r.HasExited)
+	wait.For(r.d.t, r.name+" exits", r.HasExited)
 	return r.Err()
 }
 

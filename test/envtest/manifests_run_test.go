@@ -18,11 +18,11 @@ import (
 // A deployment works with the permissions of the manifests: it elects a leader, reconciles, and hands over after SIGTERM, and
 // late writes of a former leader are refused.
 func TestManifestsRun(t *testing.T) {
-	t.Parallel()
 	binary, err := command.BuildProgram(t.TempDir(), "examples/controller", "-race")
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Parallel() // not before: the compiler would disturb the others
 	inOverlays(t, func(t *testing.T, all manifests, _ int) {
 		d := deploy(t, all, binary)
 		for range 3 {
@@ -43,7 +43,7 @@ func TestManifestsRun(t *testing.T) {
 		}
 
 		first.by.signal(syscall.SIGTERM)
-		if err := first.by.exit(20 * time.Second); err != nil {
+		if err := first.by.exit(); err != nil {
 			t.Errorf("the first leader ended with %v", err)
 		}
 		second := d.term(2)
@@ -54,9 +54,9 @@ func TestManifestsRun(t *testing.T) {
 		third := d.term(3)
 		d.awaitStamp(cm, third.Epoch)
 		reconciled := cm.ResourceVersion
-		time.Sleep(3 * time.Second) // the pause has lasted for two LeaseDurations
+		time.Sleep(full.Lease) // the pause has lasted for two LeaseDurations
 		second.by.signal(syscall.SIGCONT)
-		if second.by.exit(20*time.Second) == nil {
+		if second.by.exit() == nil {
 			t.Error("the second leader, which was paused, ended as if nothing had happened")
 		}
 		if !(first.Epoch < second.Epoch && second.Epoch < third.Epoch) {

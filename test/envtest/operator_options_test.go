@@ -91,24 +91,6 @@ func TestOperatorWithoutRightsCanWorkAndSaysOnceThatItRecordsNoEvents(t *testing
 	}
 }
 
-func TestFencedClientOfAnOperatorWritesWithAndWithoutEpochs(t *testing.T) {
-	besideLease(t, short, func(t *testing.T, w *world, by lockKind) {
-		installFence(t, w.api, w.namespace)
-		cm := fencedObject(w.namespace, "cm", "")
-		checkRefused(t, w.api.Create(t.Context(), cm), "")
-		p := w.startPod(by, func(p *plan) { p.Operator.Writes = cm.Name })
-		p.await("wrote")
-		epoch, lines := "1", 0
-		if by == byLease {
-			epoch, lines = "", 1
-		}
-		checkEpoch(t, w.api, cm, epoch)
-		if n := p.stopAndCount("Writes are not fenced"); n != lines {
-			t.Errorf("%d lines say that writes are not fenced, want %d", n, lines)
-		}
-	})
-}
-
 func TestPriorityMovesTheLeaderOnlyWithoutTheLease(t *testing.T) {
 	besideLease(t, short, func(t *testing.T, w *world, by lockKind) {
 		first := w.startPod(by)

@@ -12,12 +12,6 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
-// outages are the ways to lose the API server.
-var outages = map[string]func(*redistest.Proxy){
-	"refused": (*redistest.Proxy).Refuse,
-	"dropped": func(p *redistest.Proxy) { p.Hold(redistest.ToServer | redistest.ToClient) },
-}
-
 func endOutage(p *redistest.Proxy) {
 	p.Accept()
 	p.Release(redistest.ToServer | redistest.ToClient)

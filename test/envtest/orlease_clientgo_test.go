@@ -72,7 +72,7 @@ func TestOrLeaseWorksWithPlainClientGo(t *testing.T) {
 		for _, s := range w.quorum() {
 			s.Kill()
 		}
-		time.Sleep(longOutage)
+		time.Sleep(brisk.longOutage())
 		for _, s := range w.quorum() {
 			s.RestartEmpty()
 		}
@@ -113,7 +113,7 @@ func TestOrLeaseKeepsItsTermWhenRedisNamesALaterHolder(t *testing.T) {
 	work, _ := w.startPlain("a", true).term(t)
 	const later = `0123456789012345678901234567890123456789:7:{"holderIdentity":"another"}`
 	checkRefused(t, w.redis[0].Client().Set(t.Context(), w.leaseKey(), later, time.Hour).Err(), "")
-	time.Sleep(longOutage)
+	time.Sleep(brisk.longOutage())
 	if stated := w.statedDuration(); work.Err() != nil || stated != brisk.Lease {
 		t.Errorf("the work ends with %v, and the Lease states %v", context.Cause(work), stated)
 	}

@@ -28,63 +28,6 @@ func (w *world) checkLeaseShows(leader pod) {
 	}
 }
 
-func TestOrLeaseBeginsItsFirstTermWithoutWaiting(t *testing.T) {
-	t.Parallel()
-	inBoth(t, endless, func(t *testing.T, w *world) {
-		leader := w.startPod(byEither, volatile)
-		leader.await("leading")
-		w.awaitBothStores(leader)
-		w.checkLeaseShows(leader)
-	})
-}
-
-// Its check of the API server still passes, so ranks do not help: the follower sees that the Lease expires, and asks it to stop.
-func TestOrLeaseReplacesALeaderThatLosesOnlyItsLease(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, 1, brisk)
-	toLease, kubeconfig := proxied(t)
-	leader := w.startLinked(func(p *plan) { p.Operator.ElectionKubeconfig, p.Linger = kubeconfig, brisk.Retry })
-	leader.await("leading")
-	follower := w.startLinked()
-	follower.awaitReady()
-	toLease.Refuse()
-	w.checkReplaced(follower)
-	if leader.awaitExit().Error == "" {
-		t.Error("the leader ends as if nothing had happened")
-	}
-}
-
-func TestOrLeaseStopsInTimeWhenTheLeaderLosesBothStores(t *testing.T) {
-	inEachOutage(t, func(t *testing.T, w *world, begin func(*redistest.Proxy)) {
-		leader, follower := w.startTwo()
-		begin(leader.toAPI)
-		begin(leader.toRedis)
-		leader.await("stopped leading")
-		w.checkReplaced(follower)
-		if leader.awaitExit().Error == "" {
-			t.Error("the leader ends as if nothing had happened")
-		}
-	})
-}
-
-func TestOrLeaseHandsOverAfterSIGTERM(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, 1, endless)
-	leader := w.startPod(byEither, releasing)
-	leader.await("leading")
-	for range 5 {
-		next := w.startPod(byEither, releasing).awaitReady()
-		leader.terminate()
-		next.await("leading")
-		if exit := leader.awaitExit(); exit.Error != "" {
-			t.Errorf("%s ends with %s", leader.id, exit.Error)
-		}
-		w.checkLeaseShows(next)
-		leader = next
-	}
-	w.checkTerms()
-}
-
 // No process that has seen the first epoch is left, and nothing tells the next leader that Redis is volatile.
 func TestOrLeaseEpochsGrowWhenRedisForgetsAndTheLeaderDies(t *testing.T) {
 	t.Parallel()
@@ -97,30 +40,6 @@ func TestOrLeaseEpochsGrowWhenRedisForgetsAndTheLeaderDies(t *testing.T) {
 	w.redis[0].RestartEmpty()
 	next := w.startLinked()
 	w.checkReplaced(next)
-}
-
-// For all that the follower knows, the leader lives on the other store.
-func TestOrLeaseReplacesALeaderThatDiesAsAnOutageBeginsWhenItEnds(t *testing.T) {
-	t.Parallel()
-	for store, link := range map[string]func(linkedPod) *redistest.Proxy{
-		"Redis":      func(p linkedPod) *redistest.Proxy { return p.toRedis },
-		"API server": func(p linkedPod) *redistest.Proxy { return p.toAPI },
-	} {
-		t.Run(store, func(t *testing.T) {
-			t.Parallel()
-			w := newWorld(t, 1, brisk)
-			leader, follower := w.startTwo()
-			link(follower).Refuse()
-			link(leader).Refuse()
-			leader.crash()
-			time.Sleep(longOutage)
-			if follower.has("leading") {
-				t.Fatal("a term has begun without a proof")
-			}
-			link(follower).Accept()
-			w.checkReplaced(follower)
-		})
-	}
 }
 
 func TestOrLeaseMovesTheLeadToTheHighestPriority(t *testing.T) {

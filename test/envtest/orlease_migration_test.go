@@ -46,7 +46,7 @@ func TestAndLeaseWaitsForALeaderThatLivesOnItsLease(t *testing.T) {
 	leader.await("leading")
 	follower := linkedPod{pod: w.startPod(byBoth).awaitReady()}
 	leader.toRedis.Refuse()
-	time.Sleep(longOutage)
+	time.Sleep(brisk.longOutage())
 	leader.toRedis.Accept()
 	w.checkSameTerm(leader, follower)
 

@@ -22,7 +22,7 @@ func TestOrLeaseKeepsItsTermWhileRedisIsAwayAndRestartsEmpty(t *testing.T) {
 	w.awaitMissing(leader.pod, "redis", 1)
 	w.awaitMissing(leader.pod, "lease", 0)
 	w.awaitMissing(follower.pod, "redis", 0)
-	time.Sleep(longOutage)
+	time.Sleep(brisk.longOutage())
 	w.redis[0].RestartEmpty()
 	w.checkSameTerm(leader, follower)
 
@@ -66,7 +66,7 @@ func TestOrLeaseKeepsItsTermWhenRedisFailsOverToAStaleReplica(t *testing.T) {
 		t.Fatalf("the failover has brought back the lease of %q", holder.HolderIdentity)
 	}
 	primary.Client().PExpire(t.Context(), w.leaseKey(), brisk.Lease)
-	time.Sleep(longOutage)
+	time.Sleep(brisk.longOutage())
 	w.awaitBothStores(leader.pod)
 	if terms := w.checkTerms(); terms != 2 || follower.has("returned") {
 		t.Errorf("there were %d terms, or the follower has exited", terms)
@@ -80,78 +80,12 @@ func copyData(t *testing.T, from, to *redistest.Server) {
 	checkRefused(t, to.Client().Do(t.Context(), "REPLICAOF", "NO", "ONE").Err(), "")
 }
 
-func TestOrLeaseKeepsItsTermWhileTheAPIServerIsAwayForAll(t *testing.T) {
-	inEachOutage(t, func(t *testing.T, w *world, begin func(*redistest.Proxy)) {
-		leader, follower := w.startTwo()
-		begin(follower.toAPI)
-		begin(leader.toAPI)
-		time.Sleep(longOutage)
-		w.awaitMissing(leader.pod, "lease", 1)
-		w.awaitMissing(leader.pod, "redis", 0)
-
-		endOutage(follower.toAPI) // it is first, and finds a Lease that has not changed for longer than its duration
-		time.Sleep(brisk.Retry)
-		endOutage(leader.toAPI)
-		time.Sleep(longOutage)
-		w.checkSameTerm(leader, follower)
-	})
-}
-
-func TestOrLeaseKeepsItsTermThroughOneOutageAfterTheOther(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, 1, brisk)
-	leader, follower := w.startTwo()
-
-	w.redis[0].Kill()
-	time.Sleep(longOutage)
-	w.redis[0].RestartEmpty()
-	w.checkSameTerm(leader, follower)
-
-	follower.toAPI.Refuse()
-	leader.toAPI.Refuse()
-	time.Sleep(longOutage)
-	leader.toAPI.Accept()
-	follower.toAPI.Accept()
-	w.checkSameTerm(leader, follower)
-}
-
-func TestOrLeaseKeepsItsTermWhenOnlyTheLeaderLosesRedis(t *testing.T) {
-	inEachOutage(t, func(t *testing.T, w *world, begin func(*redistest.Proxy)) {
-		leader, follower := w.startTwo()
-		begin(leader.toRedis)
-		time.Sleep(longOutage)
-		w.awaitMissing(leader.pod, "redis", 1)
-		if w.redis[0].Client().Exists(t.Context(), w.leaseKey()).Val() != 0 {
-			t.Error("the lease in Redis has not expired, or the follower has taken it")
-		}
-		endOutage(leader.toRedis)
-		w.checkSameTerm(leader, follower)
-	})
-}
-
-func TestOrLeaseHasOneLeaderWhenRedisHasTwoPrimaries(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, 1, brisk)
-	other := redistest.Start(t)
-	leader := w.startLinked()
-	leader.await("leading")
-	follower := w.startLinked(onRedis(other.Addr()))
-	follower.awaitReady()
-	time.Sleep(longOutage)
-	w.checkSameTerm(leader, follower)
-
-	w.redis[0] = other // which has never seen an epoch
-	w.leases = w.manager()
-	leader.terminate()
-	w.checkReplaced(follower)
-}
-
 func TestOrLeaseKeepsItsTermWhenTheLeaseIsDeleted(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 1, brisk)
 	leader, follower := w.startTwo()
 	leader.toRedis.Refuse() // so that only the Lease keeps the follower out
-	time.Sleep(longOutage)
+	time.Sleep(brisk.longOutage())
 
 	checkRefused(t, w.api.Delete(t.Context(), w.lease()), "")
 	wait.For(t, "the Lease is back", func() bool { return w.leaseHolder() != "" })

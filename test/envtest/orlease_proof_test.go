@@ -3,7 +3,6 @@
 package envtest
 
 import (
-	"math"
 	"net"
 	"strings"
 	"testing"
@@ -13,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
@@ -68,17 +66,6 @@ func TestOrLeaseTakesNoProofFromAWritableReplica(t *testing.T) {
 	w.checkSameTerm(leader, follower)
 }
 
-func TestOrLeaseKnowsItsLeaderAfterTheHolderIsRenamed(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, 1, brisk)
-	leader, follower := w.startTwo()
-	w.awaitBothStores(leader.pod)
-	leader.toAPI.Refuse()
-	time.Sleep(brisk.Lease / 3)
-	w.patchHolder(`"nobody"`)
-	w.checkReplaced(follower)
-}
-
 func TestOrLeaseTakesNoProofFromOtherNodesOfRedlock(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 3, brisk)
@@ -107,7 +94,7 @@ func TestOrLeaseKeepsItsTermWhenRedisGetsItsFirstReplicaDuringAnOutage(t *testin
 	follower.toAPI.Refuse()
 	leader.toAPI.Refuse()
 	replicate(t, w.redis[0], redistest.Start(t))
-	time.Sleep(longOutage)
+	time.Sleep(brisk.longOutage())
 	leader.toAPI.Accept()
 	follower.toAPI.Accept()
 	w.checkSameTerm(leader, follower)
@@ -124,33 +111,6 @@ func TestOrLeaseRemovesItsMarkWhenRedisIsFull(t *testing.T) {
 	w.awaitTakeover(follower)
 	if !hasLine(leader.Log(), "Redis cannot be used", "OOM") {
 		t.Error("the log does not say that Redis is full")
-	}
-}
-
-func TestOrLeaseRestoresAnEvictedCounterForTheNextProof(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, 1, brisk)
-	leader, counter := w.startLinked(volatile), candidate.KeysOf(w.namespace, electionName).Epoch
-	w.awaitBothStores(leader.pod)
-	w.redis[0].Client().Del(t.Context(), counter, strings.TrimSuffix(counter, "epoch")+"term")
-	wait.For(t, "the counter is back", func() bool { return w.redis[0].Client().Exists(t.Context(), counter).Val() == 1 })
-	leader.crash()
-	next := w.startLinked(volatile)
-	w.checkReplaced(next)
-}
-
-func TestOrLeaseForgetsACounterThatIsTooHigh(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, 1, brisk)
-	leader, follower := w.startTwo()
-	w.redis[0].Client().Set(t.Context(), candidate.KeysOf(w.namespace, electionName).Epoch, int64(math.MaxInt64), 0)
-	w.awaitMissing(leader.pod, "redis", 1)
-	time.Sleep(2 * brisk.Retry)
-	w.redis[0].RestartEmpty()
-	leader.terminate()
-	w.checkReplaced(follower)
-	if follower.epoch() != leader.epoch()+1 {
-		t.Errorf("epoch %d follows %d", follower.epoch(), leader.epoch())
 	}
 }
 

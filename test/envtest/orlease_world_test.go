@@ -6,8 +6,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sync"
-	"testing"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -25,17 +23,7 @@ import (
 var brisk = durations{Lease: 6 * time.Second, Renew: 4 * time.Second, Retry: 800 * time.Millisecond}
 
 // longOutage outlasts the lease in either store, and the time that a follower needs to notice that.
-var longOutage = brisk.Lease + 4*brisk.Retry
-
-// inEachOutage runs test for each way to lose a server. They mostly wait, so they share one place of -parallel.
-func inEachOutage(t *testing.T, test func(t *testing.T, w *world, begin func(*redistest.Proxy))) {
-	t.Parallel()
-	var group sync.WaitGroup
-	for name, begin := range outages {
-		group.Go(func() { t.Run(name, func(t *testing.T) { test(t, newWorld(t, 1, brisk), begin) }) })
-	}
-	group.Wait()
-}
+func (d durations) longOutage() time.Duration { return d.Lease + 4*d.Retry }
 
 // linkedPod is an operator with OrLease, and its own links to the two stores.
 type linkedPod struct {

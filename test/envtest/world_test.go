@@ -212,7 +212,7 @@ func (w *world) managerOf(addrs []string) *redlock.Manager {
 		w.t.Cleanup(func() { _ = c.Close() })
 		nodes = append(nodes, c)
 	}
-	m, err := redlock.NewWithConfig(redlock.Config{}, nodes...)
+	m, err := redlock.NewWithConfig(redlock.Config{OperationTimeout: redistest.OperationTimeout}, nodes...)
 	if err != nil {
 		w.t.Fatal(err)
 	}

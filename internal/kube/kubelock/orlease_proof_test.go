@@ -17,7 +17,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/redisnodes"
 )
 
-// A proof counts only where the copy really was, and only for that term. test/envtest has these cases on real servers.
+// A proof counts only where the copy really was, and only for that term. test/envtest has the cases with real replication.
 
 // wantNoSecondLeader watches two Pods for three LeaseDurations.
 func wantNoSecondLeader(t *testing.T, a, b *pod) {

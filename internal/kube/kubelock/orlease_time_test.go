@@ -12,7 +12,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
-// These tests assert the durations of faults whose outcome test/envtest checks on real servers.
+// These tests assert how long a fault lasts, which only virtual time can show on a busy machine.
 
 // asWithALease is how long client-go may need to replace the dead holder of a Lease. It reads every 2.2 RetryPeriods at worst, once to
 // see the last renewal and once to see the expiry.
@@ -51,6 +51,9 @@ func TestOrLeaseReplacesALeaderThatVanishedInAnOutageSoonAfterItsEnd(t *testing.
 				leader.isolate()
 				lose(follower)
 				time.Sleep(2 * leaseDuration)
+				if follower.leads() {
+					t.Fatal("a term has begun without a proof")
+				}
 				follower.setFate(nil)
 				follower.toRedis.Mend()
 				wait.Within(t, asWithALease, "the follower leads", follower.leads)

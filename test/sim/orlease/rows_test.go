@@ -97,9 +97,11 @@ func TestLeaderStays(t *testing.T) {
 			day(apiIsAway, fault{kind: redisAway, target: everyPod, at: 25 * second, lasts: 5 * second}), true},
 		"the API server takes 3s, and somebody labels the Lease": {
 			day(slowAPI(everyPod, 3*second, 40*second), fault{kind: label, target: everyPod, at: 10 * second}), false},
-		"Redis is away for a minute": {day(fault{kind: redisAway, target: everyPod, lasts: time.Minute}), false},
-		"Redis restarts empty":       {day(fault{kind: redisRestart, target: everyPod, lasts: 5 * second}), false},
-		"Redis fails over":           {day(fault{kind: redisFailover, target: everyPod, lasts: 10 * second}), false},
+		"Redis is away for a minute":  {day(fault{kind: redisAway, target: everyPod, lasts: time.Minute}), false},
+		"only the leader loses Redis": {day(fault{kind: redisAway, target: leader, lasts: time.Minute}), false},
+		"Redis has two primaries":     {day(fault{kind: twoPrimaries, target: leader, lasts: time.Minute}), false},
+		"Redis restarts empty":        {day(fault{kind: redisRestart, target: everyPod, lasts: 5 * second}), false},
+		"Redis fails over":            {day(fault{kind: redisFailover, target: everyPod, lasts: 10 * second}), false},
 		"a second cluster uses the same Redis and name": {
 			day(fault{kind: nothing, target: everyPod, lasts: time.Minute}).with(hasSecondCluster), false},
 	} {
