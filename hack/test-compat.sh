@@ -1,8 +1,16 @@
 #!/usr/bin/env bash
-# Checks the two promises of docs/migrating.md#upgrade against each released commit. Arguments go to `go test`.
+# Checks the two promises of docs/migrating.md#upgrade against each released commit. PART=newest takes only the last of them, and
+# PART=older the others. Arguments go to `go test`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-GO=${GO:-go} releases="554a870 a946469 74d4490 9e2fcc6 18cc745"
+GO=${GO:-go}
+releases="554a870 a946469 74d4490 9e2fcc6 18cc745 c208dc3"
+case ${PART:-} in
+"") ;;
+newest) releases=${releases##* } ;;
+older) releases=${releases% *} ;;
+*) echo "PART is $PART: want newest or older" >&2; exit 1 ;;
+esac
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/go-redlock/releases
 programs=$PWD/test/compat/testdata
 apidiff=$("$GO" -C hack/release tool -n apidiff)

@@ -21,6 +21,9 @@ const (
 	maxAPIOutage  = 8 * operatorLease // its default
 )
 
+// beforeMarkEnds is the limit for a takeover that must not wait for a marked Lease to expire. Such a takeover needs about 8 s.
+const beforeMarkEnds = maxAPIOutage - operatorLease
+
 // image says which operator a Pod runs.
 type image struct {
 	name     string
@@ -69,7 +72,7 @@ func (d *deployment) startPod(i image) *pod {
 func (d *deployment) startPair(first, second image) (leader, follower *pod) {
 	d.t.Helper()
 	leader = d.startPod(first)
-	d.awaitLeader(leader, patience)
+	d.awaitLeader(leader, wait.Timeout)
 	follower = d.startPod(second)
 	d.keepLeader(operatorLease)
 	return leader, follower
@@ -94,7 +97,7 @@ func (d *deployment) awaitLeader(p *pod, within time.Duration) {
 func (d *deployment) keepLeader(span time.Duration) {
 	d.t.Helper()
 	var before []string
-	await(d.t, "a Pod leads", func() bool {
+	wait.Within(d.t, beforeMarkEnds, "a Pod leads", func() bool {
 		var leading map[string]int
 		leading, before = d.replay()
 		return len(leading) == 1

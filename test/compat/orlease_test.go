@@ -52,14 +52,14 @@ func updateAndRollBack(d *deployment, from, to image) {
 	d.rollOut(pods, from)
 	d.rollOut(pods[:1], to) // a second try, which must go on from the epochs of the first
 	pods[1].leave()
-	d.awaitLeader(pods[0], patience)
+	d.awaitLeader(pods[0], beforeMarkEnds)
 }
 
 // The follower must ask the leader to step down: an expired Lease does not show that an old leader has stopped.
 func oldLeaderLosesItsLease(d *deployment, old, current image) {
 	leader, follower := d.startPair(old, current)
 	leader.toAPI.Hold(redistest.Both)
-	d.awaitLeader(follower, operatorLease+patience)
+	d.awaitLeader(follower, beforeMarkEnds)
 	d.keepLeader(operatorLease)
 }
 
@@ -89,7 +89,7 @@ func newLeaderLosesItsLease(d *deployment, current, other image) {
 func oldLeaderIsKilled(d *deployment, old, current image) {
 	leader, follower := d.startPair(old, current)
 	d.kill(leader)
-	d.awaitLeader(follower, patience)
+	d.awaitLeader(follower, beforeMarkEnds)
 }
 
 // A follower that knows no marks pays the price: it waits for the whole duration on the Lease.
@@ -97,7 +97,7 @@ func newLeaderIsKilled(d *deployment, current, old image) {
 	leader, follower := d.startPair(current, old)
 	d.kill(leader)
 	if old.version.knowsMarks() {
-		d.awaitLeader(follower, maxAPIOutage-operatorLease)
+		d.awaitLeader(follower, beforeMarkEnds)
 		return
 	}
 	d.awaitLeader(follower, maxAPIOutage+patience)
