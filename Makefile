@@ -17,12 +17,16 @@ export GORACE ?= atexit_sleep_ms=0
 test test-long test-versions test-servers sim mutants: export GOGC ?= 400
 
 TAGS := long,model,envtest,kind,kubelet,chaos,servers,kvrocks,compat,tutorial
-# Many tests wait, so more packages run than there are cores. The Lua interpreter of miniredis shares nothing between goroutines,
-# and with the race detector it would take most of the time.
-RACE := -race -gcflags=github.com/yuin/gopher-lua/...=-race=false -vet=off -shuffle=on -timeout 9m -p 4
+# `make test` runs the packages of the product, and `make test-long` all others.
+SUITES  = $(shell GOWORK=off $(GO) list ./test/... ./hack/... ./internal/testkit/...)
+PRODUCT = $(filter-out $(SUITES),$(shell GOWORK=off $(GO) list ./...))
+# Many tests wait, so more packages run than there are cores.
+USUAL := -vet=off -shuffle=on -timeout 15m -p 4
+# The Lua interpreter of miniredis shares nothing between goroutines, and with the race detector it would take most of the time.
+RACE := -race -gcflags=github.com/yuin/gopher-lua/...=-race=false
 # Since Go 1.27 the race detector misses the allocations of such a package, and then reports false races. This switch restores the former
 # allocator. It is left out for Go 1.25, which refuses it.
-test test-long: export GOEXPERIMENT ?= $(shell GOEXPERIMENT=nosizespecializedmalloc $(GO) env GOEXPERIMENT 2>/dev/null)
+test test-race: export GOEXPERIMENT ?= $(shell GOEXPERIMENT=nosizespecializedmalloc $(GO) env GOEXPERIMENT 2>/dev/null)
 
 TESTFLAGS ?=
 SEEDS     ?= 1000
@@ -45,27 +49,30 @@ help: ## list the targets
 
 .PHONY: test
 test: redis-server c-compiler ## the quick tests of every product package, with the race detector and real redis-server processes
-	$(GO) test $(RACE) $(TESTFLAGS) $(addsuffix /...,./redlock ./resourcelock ./cmd ./shards ./election ./connect ./cronjob ./redlockctrl ./redlockelect ./apiwait ./electiontest ./fenced ./examples) \
-		$$($(GO) list ./internal/... | grep -v /testkit/)
-	$(GO) test $(RACE) $(TESTFLAGS) ./test/sim/orlease -run RandomFaults
-	@set -e; for module in $(filter integrations/%,$(NESTED)); do $(GO) -C $$module test $(RACE) $(TESTFLAGS) ./...; done
+	$(GO) test $(USUAL) $(RACE) $(TESTFLAGS) $(PRODUCT)
+	@set -e; for module in $(filter integrations/%,$(NESTED)); do $(GO) -C $$module test $(USUAL) $(RACE) $(TESTFLAGS) ./...; done
 
 .PHONY: test-long
-test-long: redis-server c-compiler prometheus sqlite3 interpreters ## the tests with the build tag long, which need other programs or much time, and the suites in test/
-	@GO="$(GO)" hack/test-long.sh $(RACE) -timeout 15m $(TESTFLAGS)
-	$(GO) test $(RACE) -p 1 $(TESTFLAGS) ./test/... ./hack/... ./internal/testkit/...
-	$(GO) -C examples/cron test $(RACE) $(TESTFLAGS) ./...
+test-long: redis-server prometheus sqlite3 interpreters ## the tests with the build tag long, which need other programs or much time, and the suites in test/
+	@GO="$(GO)" hack/test-long.sh $(USUAL) $(TESTFLAGS)
+	$(GO) test -tags long $(USUAL) -p 2 $(TESTFLAGS) $(SUITES)
+	$(GO) -C examples/cron test $(USUAL) $(TESTFLAGS) ./...
+
+# test-servers runs test/clients with the race detector.
+.PHONY: test-race
+test-race: c-compiler ## the same with the race detector
+	@$(MAKE) --no-print-directory test-long TESTFLAGS="$(RACE) $(TESTFLAGS)" SUITES="$(filter-out %/test/clients,$(SUITES))"
 
 .PHONY: test-versions
 test-versions: redis-server ## the library with the newest go-redis, client-go and controller-runtime (UPDATE=1: look for newer ones), and the oldest Go; downloads the Go that client-go needs
 	@GO="$(GO)" hack/test-versions.sh $(TESTFLAGS)
 
 .PHONY: test-compat
-test-compat: redis-server ## the API, the command and operators against the released commits; needs the kube-apiserver of test-envtest
+test-compat: redis-server ## the API, the command and operators against the released commits (PART=newest or older); needs the kube-apiserver of test-envtest
 	@GO="$(GO)" hack/test-compat.sh $(TESTFLAGS)
 
 .PHONY: test-all
-test-all: test test-long ## both
+test-all: test test-long ## test and test-long
 
 .PHONY: redis-server
 redis-server: ## install redis-server if it is missing: on Debian as root; elsewhere say how
@@ -137,7 +144,7 @@ chaos: redis-server c-compiler ## kill, freeze, throttle and disconnect real pro
 	$(GO) test -tags chaos -race -vet=off ./test/chaos -count=1 -parallel 4 -timeout $(LONG) $(if $(SEED),-seed $(SEED) -v,-seeds $(PLANS)) $(TESTFLAGS)
 
 .PHONY: test-servers
-test-servers: redis-server c-compiler ## leases and elections on Redis 8, Valkey 8 and Kvrocks; over TLS, on Cluster and Sentinel while they fail over, with unusual clients
+test-servers: redis-server c-compiler ## leases and elections on Redis 8.8, Valkey 9.1 and Kvrocks; over TLS, on Cluster and Sentinel while they fail over, with unusual clients
 	@GO="$(GO)" hack/test-servers.sh $(TESTFLAGS)
 
 .PHONY: test-ui
@@ -149,8 +156,12 @@ ui-screenshots: redis-server chromium ## take the screenshots in docs/ui, after 
 	$(GO) -C hack/ui test -count=1 -timeout 20m -run Screenshots -screenshots $(CURDIR)/docs/ui -history 9m .
 
 .PHONY: test-envtest
-test-envtest: redis-server c-compiler ## managers, Leases, MultiLock, the cron controller and short bad days with a real kube-apiserver (from conda-forge, or built once in 15 minutes)
+test-envtest: redis-server c-compiler ## managers, Leases, fencing and the cron controller with a real kube-apiserver (PART=core or rest); from conda-forge, or built once in 15 minutes
 	@GO="$(GO)" hack/test-envtest.sh $(TESTFLAGS)
+
+.PHONY: test-baddays
+test-baddays: redis-server ## short bad days with that kube-apiserver; fails when one costs more than with a Lease
+	@GO="$(GO)" SUITE=baddays hack/test-envtest.sh $(TESTFLAGS)
 
 .PHONY: test-kind
 test-kind: ## the example's manifests end to end in a kind cluster; needs Docker and kind, see test/kind/README.md
@@ -209,7 +220,7 @@ demo-shards: ## replicas share the objects of a controller, one is killed, anoth
 	$(GO) run ./examples/sharded-controller
 
 .PHONY: ci
-ci: ## what a pull request must pass, 30 minutes (STAGES=all: everything; or STAGES="lint test")
+ci: ## what a pull request must pass, at most 20 minutes on two cores (STAGES=all: everything; or STAGES="lint test")
 	.ci/run $(STAGES)
 
 .PHONY: release-check

@@ -1,4 +1,5 @@
 # Publishes the redlock command for a tag such as v0.2.0, as binaries and as an image, and attests where they come from.
+# All stages of .ci/run must pass first.
 # Started by hand, it is a dry run that builds everything and publishes nothing. CONTRIBUTING.md has the steps.
 name: release
 on:
@@ -10,7 +11,13 @@ permissions:
   contents: read
 
 jobs:
+  all:
+    uses: ./.github/workflows/stages.yml
+    with:
+      stages: all
+
   release:
+    needs: all
     runs-on: ubuntu-latest
     timeout-minutes: 60
     permissions:

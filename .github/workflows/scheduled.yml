@@ -1,4 +1,4 @@
-# Once a day: the suites that take too long for every push, the release check, and the tests on macOS and Windows.
+# Once a day: all stages of .ci/run, the searches with many more seeds, the release check, and the tests on macOS and Windows.
 name: scheduled
 on:
   schedule:
@@ -9,6 +9,11 @@ permissions:
   contents: read
 
 jobs:
+  all:
+    uses: ./.github/workflows/stages.yml
+    with:
+      stages: all
+
   long:
     name: ${{ matrix.run }}
     runs-on: ubuntu-latest
@@ -17,7 +22,6 @@ jobs:
       fail-fast: false
       matrix:
         run:
-          - .ci/run all
           - UPDATE=1 .ci/run versions
           - GOTOOLCHAIN=go1.25.0 make test
           - make sim SEEDS=100000
@@ -35,9 +39,8 @@ jobs:
         with:
           go-version: stable
           check-latest: true # the release check refuses a Go with known vulnerabilities
-      - run: sudo make redis-server prometheus sqlite3 interpreters chromium haproxy
-      - run: sudo apt-get install -y debian-archive-keyring # hack/servers.sh verifies Debian's packages with it
-      - uses: mamba-org/setup-micromamba@v2 # for the servers of Kubernetes, Redis 6.2 and Kvrocks
+      - run: sudo make redis-server
+      - uses: mamba-org/setup-micromamba@v2 # for the servers of Kubernetes
       - run: go install sigs.k8s.io/kind@v0.33.0
         if: contains(matrix.run, 'test-kind')
       - run: ${{ matrix.run }}
@@ -68,5 +71,5 @@ jobs:
       - run: brew install redis
         if: runner.os == 'macOS'
       - run: go vet ./...
-      - run: go test -timeout 30m -tags long $(go list -tags long ./... | grep -v /test/monitoring) # tests that start a redis-server are skipped on Windows
+      - run: go list -tags long ./... | grep -v /test/monitoring | xargs go test -timeout 30m -tags long # tests that start a redis-server are skipped on Windows
       - run: for module in examples/*/go.mod integrations/*/go.mod; do go -C "$(dirname "$module")" test -timeout 10m ./...; done
