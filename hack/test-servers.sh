@@ -31,7 +31,6 @@ packages() {
 	redis=$(newest_redis)
 	valkey=$(newest_valkey)
 	set -- -tags long -p 2 "$@" ./redlock/... ./internal/wire ./resourcelock ./election ./test/acl
-	# This is also the one run without the race detector, in which the tests with many clients have their full size.
 	REDIS_SERVER=$redis on "Redis 8" "$@"
 	tests=$(sed -n 's/.*"Test":"\([^"/]*\).*"Output":".*: started .* at 127.*/\1/p' "$events" | sort -u | paste -sd '|' -)
 	VALKEY_SERVER=$valkey on "Valkey 9" -run "^($tests)\$" "$@" # only those that start a server

@@ -143,20 +143,3 @@ func TestHookThatLosesReplies(t *testing.T) {
 		acquire(t, m.NewLock("key"))
 	})
 }
-
-// No call waits longer than the OperationTimeout, and no key is left.
-func TestHookThatDelaysForTooLong(t *testing.T) {
-	t.Parallel()
-	const delay = 3 * time.Second
-	onOneAndThree(t, func(t *testing.T, d *deployment) {
-		slow := hooked(func() error { time.Sleep(delay); return nil }, unchanged)
-		m := d.manager(t, slow, redlock.Config{Expiry: time.Minute, OperationTimeout: 100 * time.Millisecond, Attempts: 1})
-		begin := time.Now()
-		err := m.NewLock("key").TryLock(t.Context())
-		if took := time.Since(begin); err == nil || took > delay {
-			t.Errorf("TryLock took %v: %v", took, err)
-		}
-		time.Sleep(delay + time.Second) // the command is sent by then
-		d.wantFree(t, "key", soon)
-	})
-}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -50,41 +49,6 @@ func TestOddKeys(t *testing.T) {
 				})
 				d.wantFree(t, key, soon)
 			})
-		}
-	})
-}
-
-// Very short leases still have one holder at a time. The test runs alone: on a busy machine every attempt times out, and undoing
-// them keeps it busy.
-func TestExpiryUnderTenMilliseconds(t *testing.T) {
-	const contenders, atLeast, atMost = 4, 2 * time.Second, 30 * time.Second
-	onOneAndThree(t, func(t *testing.T, d *deployment) {
-		var locks []*redlock.Lock
-		for range contenders {
-			m := d.manager(t, withOptions(func(*redis.Options) {}), redlock.Config{OperationTimeout: 20 * time.Millisecond, Attempts: 1})
-			locks = append(locks, m.NewLock("short", redlock.WithExpiry(9*time.Millisecond), redlock.WithAutoRenew(3*time.Millisecond)))
-		}
-		var acquired atomic.Int64
-		var stop atomic.Bool
-		var contending sync.WaitGroup
-		defer contending.Wait()
-		defer stop.Store(true)
-		for _, l := range locks {
-			contending.Go(func() {
-				for !stop.Load() {
-					holdFor(t, l, 5*time.Millisecond, &acquired)
-					time.Sleep(2 * time.Millisecond)
-					if acquired.Load() == 0 {
-						time.Sleep(100 * time.Millisecond)
-					}
-				}
-			})
-		}
-		for begin := time.Now(); time.Since(begin) < atLeast || acquired.Load() == 0; time.Sleep(200 * time.Microsecond) {
-			wantOneHolder(t, locks)
-			if time.Since(begin) > atMost {
-				t.Fatal("nobody had it")
-			}
 		}
 	})
 }

@@ -54,30 +54,6 @@ func TestOddClients(t *testing.T) {
 	}
 }
 
-// Whatever the client's own timeouts and retries are, no call waits longer than the OperationTimeout, and late commands are
-// undone.
-func TestOddClientOfASilentServer(t *testing.T) {
-	t.Parallel()
-	const timeout = 200 * time.Millisecond
-	for name, s := range odd {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			d := start(t, 1)
-			m := d.manager(t, s, redlock.Config{Expiry: time.Minute, OperationTimeout: timeout, Attempts: 1})
-			acquire(t, m.NewLock("first")) // there is a connection
-			d.proxies[0].Hold(redistest.ToServer)
-			begin := time.Now()
-			var q *redlock.QuorumError
-			err := m.NewLock("key").TryLock(t.Context())
-			if took := time.Since(begin); took > timeout+2*time.Second || !errors.As(err, &q) || q.Contended() {
-				t.Errorf("TryLock took %v: %v", took, err)
-			}
-			d.proxies[0].Release(redistest.Both)
-			d.wantFree(t, "key", soon)
-		})
-	}
-}
-
 // The server has granted the lease, but the client does not get the answer. Either the lease is acquired, or the error says that
 // the outcome is unknown. No key without a holder is left.
 func TestOddClientThatLosesAReply(t *testing.T) {

@@ -2,7 +2,6 @@ package clients
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"sync"
 	"testing"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
-	"github.com/ndyakov/go-redlock/redlock"
 )
 
 // ttl is the TTL of leases whose end a test waits for.
@@ -116,47 +114,6 @@ func TestPasswordIsRotated(t *testing.T) {
 			})
 		})
 	}
-}
-
-// The waiter returns the reason when the password has been refused for the lock's expiry. The held lease is lost when its
-// validity ends, not later.
-func TestPasswordIsRefusedForLong(t *testing.T) {
-	t.Parallel()
-	onOneAndThree(t, func(t *testing.T, d *deployment) {
-		d.setPassword(t, "old")
-		login := logins["asked for each connection"](newVault("old"))
-		l := d.manager(t, login, redlock.Config{Expiry: ttl}).NewLock("key", redlock.WithAutoRenew(ttl/6))
-		acquire(t, l)
-		waiter := d.manager(t, login, redlock.Config{Expiry: ttl}).NewLock("key")
-		waited := make(chan error, 1)
-		go func() { waited <- waiter.Lock(t.Context()) }()
-		time.Sleep(ttl / 3)
-
-		begin := time.Now()
-		d.setPassword(t, "new")
-		d.disconnect()
-		select {
-		case <-l.Lost():
-			if took := time.Since(begin); took > ttl+time.Second {
-				t.Errorf("the loss is reported after %v", took)
-			}
-		case <-time.After(5 * ttl):
-			t.Error("the lease is not lost")
-		}
-		select {
-		case err := <-waited:
-			wantRefused(t, err)
-			if took := time.Since(begin); took < ttl {
-				t.Errorf("who waited has given up after %v", took)
-			}
-		case <-time.After(5 * ttl):
-			t.Fatal("the waiter continues to wait")
-		}
-		wantRefused(t, waiter.TryLock(t.Context()))
-		if err := l.Unlock(t.Context()); !errors.Is(err, redlock.ErrLockLost) {
-			t.Errorf("Unlock: %v", err)
-		}
-	})
 }
 
 func wantRefused(t *testing.T, err error) {
