@@ -46,8 +46,8 @@
 //   - returns nil early, this member keeps the shard, and calls Work again in the next term.
 //   - returns an error early, the error is logged and the shard is released. Other members lead it next, if its Work has not failed
 //     there too; otherwise this one tries again after a RetryPeriod. For four LeaseDurations, or longer if failures continue, this
-//     member takes no shards from others, which may work well. The same applies if FenceFloor fails, or if this member cannot
-//     acquire leases.
+//     member takes no shards from others, which may work well. The spread can be uneven for that long. The same applies if FenceFloor
+//     fails, or if this member cannot acquire leases.
 //   - does not return although its context has ended, this member keeps the shard as long as it can renew the lease. If the lease
 //     is lost, other members lead the shard after two RetryPeriods, this one cannot lead it again, and Member.Check fails.
 //   - panics, the panic is logged and ends the process, as in client-go.

@@ -208,8 +208,11 @@ func TestShardsAreEvenAfterAllWorkHasFailed(t *testing.T) {
 		time.Sleep(450 * time.Second)
 		broken.Store(false)
 		time.Sleep(time.Minute)
-		g.wantEven(3)
-		time.Sleep(5 * time.Minute)
+		// A shard may have moved to a member where it had not failed lately. It moves back only after the pause of that failure.
+		if counts := g.counts(); counts[""] > 0 || max(counts["m0"], counts["m1"], counts["m2"]) > 4 {
+			t.Errorf("a minute after the failures they lead %v", counts)
+		}
+		time.Sleep(32 * leaseDuration) // The pause has doubled three times.
 		g.wantEven(3)
 	})
 }
