@@ -18,6 +18,9 @@
 //	defer cancel()
 //	leaderelection.RunOrDie(ctx, leaderelection.LeaderElectionConfig{Lock: lock, ...})
 //
+// ReleaseOnCancel with FastHandover leaves the work no time to stop: the next leader begins within milliseconds of your cancellation, so
+// stop the work before you cancel, or leave ReleaseOnCancel off.
+//
 // With package apiwait, a leader that alone has lost the API server makes way, and informers work again right after an outage: see
 // https://github.com/ndyakov/go-redlock/blob/main/docs/api-server.md.
 //
