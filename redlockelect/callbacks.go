@@ -3,7 +3,6 @@ package redlockelect
 import (
 	"context"
 	"sync/atomic"
-	"time"
 
 	"k8s.io/client-go/tools/leaderelection"
 
@@ -16,20 +15,12 @@ type callbacks struct {
 	lock       *kubelock.Lock
 	lastLeader atomic.Pointer[string]
 
-	// workStopped is closed when OnStartedLeading returns after the end of its context. A callback that returns earlier has left its
-	// work to other goroutines, whose end we cannot see, and sets isWorkHidden.
-	workStopped  chan struct{}
-	isWorkHidden atomic.Bool
-
-	// After workStopped and mayRelease, the goroutine of OnStartedLeading releases the lease, and closes released.
-	mayRelease, released chan struct{}
+	work    chan kubelock.Work // work tells how OnStartedLeading has returned.
+	stopped chan struct{}      // stopped is closed when OnStoppedLeading has returned.
 }
 
 func newCallbacks(user leaderelection.LeaderCallbacks, lock *kubelock.Lock) *callbacks {
-	return &callbacks{
-		user: user, lock: lock,
-		workStopped: make(chan struct{}), mayRelease: make(chan struct{}), released: make(chan struct{}),
-	}
+	return &callbacks{user: user, lock: lock, work: make(chan kubelock.Work, 1), stopped: make(chan struct{})}
 }
 
 // onNewLeader gets leaders from the lock and from the elector, and reports each change once.
@@ -43,54 +34,20 @@ func (c *callbacks) onNewLeader(identity string) {
 	}
 }
 
-// onStartedLeading releases the lease when the work has stopped, which may be after the elector has returned.
+// onStartedLeading tells the lock what is known of the work. It has stopped when both callbacks have returned.
 func (c *callbacks) onStartedLeading(ctx context.Context) {
 	c.user.OnStartedLeading(ctx)
-	if ctx.Err() == nil {
-		c.isWorkHidden.Store(true)
+	if ctx.Err() == nil { // The callback has left its work to other goroutines.
+		c.work <- kubelock.WorkIsHidden
 		return
 	}
-	close(c.workStopped)
-	<-c.mayRelease
-	c.lock.ReleaseStopped()
-	close(c.released)
+	c.work <- kubelock.WorkHasReturned
+	<-c.stopped
+	c.lock.RecordWorkStopped()
 }
 
-// onStoppedLeading prepares the handover before it calls the program, because most programs exit there. It does that only after a
-// step-down. After a loss nothing may delay the exit, which may be all that stops the work.
 func (c *callbacks) onStoppedLeading() {
-	hasSteppedDown := c.lock.HasSteppedDown()
-	if hasSteppedDown {
-		c.limitWait()
-	}
-	close(c.mayRelease)
-	if hasSteppedDown {
-		c.awaitRelease()
-	}
+	defer close(c.stopped)
+	c.lock.PrepareExit(c.work)
 	c.user.OnStoppedLeading()
-	c.awaitRelease()
-}
-
-// awaitRelease waits for the release if the work has stopped.
-func (c *callbacks) awaitRelease() {
-	select {
-	case <-c.workStopped:
-		<-c.released
-	default:
-	}
-}
-
-// quickStop is how long OnStoppedLeading waits for work that returns as soon as its context ends.
-const quickStop = 100 * time.Millisecond
-
-// limitWait lets the next leader begin after client-go's margin, unless the work stops quickly. If somebody has only asked for the
-// step-down, there is no hurry, and work that we can see gets the whole rest of the lease.
-func (c *callbacks) limitWait() {
-	select {
-	case <-c.workStopped:
-	case <-time.After(quickStop):
-		if c.isWorkHidden.Load() || c.lock.LacksAPIServer() {
-			c.lock.ReleaseAfterMargin()
-		}
-	}
 }

@@ -52,15 +52,20 @@ func (e *Elector) BindFlags(flags *flag.FlagSet) {
 // Coordinated and Recovery are refused. The election logs to klog.FromContext(ctx), and so does go-redis. Clusters that share a Redis
 // and the name of a Lease each need their own database, as in redis://HOST:6379/2.
 //
+// This package has no WriteGate, with or without an address. A program with Recovery needs that gate, so it must keep client-go's own
+// elector, or turn Recovery off.
+//
 // In the context of OnStartedLeading, election.EpochFrom returns the epoch. That context ends as soon as the lease is lost, and
 // OnStoppedLeading follows at once. A restore of etcd ends the call in followers too, because their caches are wrong.
 //
-// A leader steps down if it alone has lost the API server, or at "redlock step-down". The context then ends, and OnStoppedLeading
-// follows within half a second. ReleaseOnCancel plays no part in a step-down. The next leader begins
-//   - as soon as OnStartedLeading returns, if it returns after the end of its context. So let it return only when the work has stopped.
-//     If it returns within 100ms, the lease is released before OnStoppedLeading, which takes up to a RetryPeriod on a link that hangs;
-//   - otherwise after LeaseDuration minus RenewDeadline, which is the time that client-go gives the work of a leader that cannot renew;
-//   - after up to a LeaseDuration if the step-down was only requested, and OnStartedLeading is still running.
+// A leader also steps down, whatever ReleaseOnCancel says. The context then ends, and the next leader waits for the work. Let
+// OnStartedLeading return only when the work has stopped. The margin below is LeaseDuration minus RenewDeadline, which is the time that
+// client-go gives the work of a leader that cannot renew.
+//   - If the leader alone has lost the API server, OnStoppedLeading follows at once. The next leader begins when both callbacks have
+//     returned, or after the margin.
+//   - At "redlock step-down", OnStoppedLeading waits for OnStartedLeading to return, for the margin at most. The lease is released
+//     in between. If OnStartedLeading has returned before its context ended, the next leader begins after the margin. If it is still
+//     running, the next leader begins when it returns, or when the lease expires.
 //
 // Unlike client-go, a process does not take a Lease just because that names its identity, which another process may still use. It
 // takes the Lease at once if the holder was an earlier call of this Elector, or an earlier process of this container. Until it leads

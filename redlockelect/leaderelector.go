@@ -77,7 +77,7 @@ func loggerOf(ctx context.Context) logr.Logger { return klog.FromContext(ctx).Wi
 
 func (le *LeaderElector) run(ctx context.Context) error {
 	e, logger := le.elector, loggerOf(ctx)
-	e.warnOfMistakes(ctx, le.settings, logger)
+	e.warnOfMistakes(ctx, le.settings, le.config, logger)
 	if !le.settings.hasRedis() {
 		logger.Info("Electing with a Kubernetes Lease: Redis has no address")
 		le.watch(le.stock)

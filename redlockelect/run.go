@@ -68,6 +68,7 @@ func (r *run) makeLock(lease *rl.LeaseLock, config leaderelection.LeaderElection
 		},
 		LeaseDuration: config.LeaseDuration,
 		PollPeriod:    time.Duration(meanJitter * float64(config.RetryPeriod)),
+		Work:          kubelock.WorkRunsInCallback,
 		MaxAPIOutage:  r.settings.maxAPIOutage.Value,
 		OrLease:       &kubelock.Lease{Client: api.leases, Labels: lease.Labels},
 		APIServer:     api.election,

@@ -46,10 +46,10 @@ func (w *world) cutOffLeader() term {
 	return first
 }
 
-func TestCutOffLeaderThatExitsIsReplacedAsWithALease(t *testing.T) {
+func TestCutOffLeaderThatExitsIsReplacedOneMarginLaterThanWithALease(t *testing.T) {
 	for _, d := range []durations{usual, slow} {
 		ours, lease := besideLease(t, d, func(w *world) time.Duration { return w.takeover(w.cutOffLeader()) })
-		if ours > lease+d.retry {
+		if ours > lease+d.retry+d.margin() {
 			t.Error("the follower is too late")
 		}
 	}

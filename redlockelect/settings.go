@@ -56,11 +56,13 @@ func validate(s settings, config leaderelection.LeaderElectionConfig) (*rl.Lease
 	case config.Coordinated:
 		return nil, errors.New("LeaderElectionConfig.Coordinated is true: turn it off, or remove the address of Redis")
 	case hasRecovery(config):
-		return nil, errors.New("LeaderElectionConfig.Recovery is set: turn it off, or remove the address of Redis")
+		return nil, errors.New("LeaderElectionConfig.Recovery is set: " + adviceOnRecovery)
 	}
 	duration := leaderflags.Duration{Value: config.LeaseDuration, Source: "LeaderElectionConfig.LeaseDuration"}
 	return lease, leaderflags.CheckMaxAPIOutage(s.maxAPIOutage, duration)
 }
+
+const adviceOnRecovery = "turn it off, or use client-go's own elector, because Recovery needs its WriteGate, which redlockelect does not have"
 
 // hasRecovery reads a field that client-go has from v0.38. The version in go.mod lacks it.
 func hasRecovery(config leaderelection.LeaderElectionConfig) bool {
@@ -72,7 +74,11 @@ func hasRecovery(config leaderelection.LeaderElectionConfig) bool {
 var onlyForManagers = []string{"lease-duration", "renew-deadline", "retry-period", "priority", "label"}
 
 // warnOfMistakes logs once for each Elector what would otherwise show only in an incident.
-func (e *Elector) warnOfMistakes(ctx context.Context, s settings, logger logr.Logger) {
+func (e *Elector) warnOfMistakes(ctx context.Context, s settings, config leaderelection.LeaderElectionConfig, logger logr.Logger) {
+	const ungated = "LeaderElectionConfig.Recovery is set, but nothing blocks writes while the leader recovers: " + adviceOnRecovery
+	if !s.hasRedis() && hasRecovery(config) && e.warnings.Claim(ungated, warning.Never) {
+		logger.Info(ungated)
+	}
 	for _, setting := range onlyForManagers {
 		if variable := textfile.Variable(setting); os.Getenv(variable) != "" && e.warnings.Claim(variable, warning.Never) {
 			logger.Info("Ignoring a variable that only package redlockctrl reads: this program's LeaderElectionConfig decides", "variable", variable)

@@ -16,6 +16,7 @@ type shape struct {
 	ignoresContext bool          // Only the exit of the process ends the work.
 	windsDown      time.Duration // The work goes on for this long after the end of its context.
 	leavesCallback bool          // OnStartedLeading returns at once.
+	leavesItems    bool          // OnStartedLeading returns when its context ends, and its workers go on.
 	exits          bool          // OnStoppedLeading ends the process.
 }
 
@@ -23,6 +24,8 @@ var shapes = []shape{
 	{name: "stops at once, and exits", exits: true},
 	{name: "follows its context", windsDown: 2 * time.Second},
 	{name: "follows its context, and exits", windsDown: 2 * time.Second, exits: true},
+	{name: "needs a moment, and exits", windsDown: 300 * time.Millisecond, exits: true},
+	{name: "sample-controller", ignoresContext: true, leavesItems: true, exits: true},
 	{name: "ignores its context", ignoresContext: true, exits: true},
 	{name: "ignores its context, and outlives its callback", ignoresContext: true, leavesCallback: true, exits: true},
 	{name: "outlives its callback", windsDown: 2 * time.Second, leavesCallback: true},
@@ -57,6 +60,12 @@ func (g *program) configure(p *process) {
 	if g.leavesCallback {
 		p.config.Callbacks.OnStartedLeading = func(ctx context.Context) { go work(ctx) }
 	}
+	if g.leavesItems {
+		p.config.Callbacks.OnStartedLeading = func(ctx context.Context) {
+			go work(ctx)
+			<-ctx.Done()
+		}
+	}
 	p.config.Callbacks.OnStoppedLeading = func() {
 		if g.heardStop <- time.Now(); g.exits {
 			p.kill()
@@ -68,10 +77,11 @@ func (g *program) configure(p *process) {
 type ending string
 
 const (
-	isRefused ending = "refused"
-	hangs     ending = "hangs"
-	isAsked   ending = "step-down"
-	isStopped ending = "SIGTERM"
+	isRefused  ending = "refused"
+	hangs      ending = "hangs"
+	isIsolated ending = "hangs, and lacks Redis"
+	isAsked    ending = "step-down"
+	isStopped  ending = "SIGTERM"
 )
 
 // outcome has the times since the ending began.
@@ -92,6 +102,9 @@ func (w *world) endLeader(s shape, hasReleaseOnCancel bool, how ending) outcome 
 		first.by.lacksAPI.Store(true)
 	case hangs:
 		first.by.linkHangs.Store(true)
+	case isIsolated:
+		first.by.linkHangs.Store(true)
+		first.by.toRedis.Silence()
 	case isAsked:
 		if err := first.by.manager.RequestRelease(w.t.Context(), candidate.KeysOf("ns", "name").Lease); err != nil {
 			w.t.Fatal(err)
@@ -109,24 +122,46 @@ func (w *world) endLeader(s shape, hasReleaseOnCancel bool, how ending) outcome 
 // longestWait returns how long the next leader may begin after the last one was told to stop.
 func (d durations) longestWait(s shape, hasReleaseOnCancel bool, how ending) time.Duration {
 	poll := time.Duration(meanJitter * float64(d.retry))
+	returns := s.leavesItems || !s.ignoresContext && !s.leavesCallback // OnStartedLeading returns after the end of its context.
 	switch {
 	case how == isStopped && hasReleaseOnCancel:
-		return quickStop
-	case how == isStopped:
+		return atOnce
+	case how == isStopped, how == isIsolated:
 		return d.lease + poll
-	case !s.ignoresContext && !s.leavesCallback && (s.windsDown == 0 || !s.exits): // The work is known to have stopped.
-		return s.windsDown + d.retry/5
+	case how == isAsked && returns:
+		return s.windsDown + atOnce
 	case how == isAsked && !s.leavesCallback:
 		return d.lease + poll
+	case returns && !s.exits:
+		return s.windsDown + d.retry/5
 	default:
-		return (d.lease-d.renew)*11/10 + poll + time.Second
+		return d.margin()*11/10 + poll + time.Second
 	}
 }
+
+// longestDelay returns how long OnStoppedLeading may follow the end of the context.
+func (d durations) longestDelay(s shape, how ending) time.Duration {
+	switch {
+	case how == isAsked && s.ignoresContext && !s.leavesCallback && !s.leavesItems:
+		return d.margin() + atOnce
+	case how == isAsked && !s.leavesCallback:
+		return s.windsDown + atOnce
+	case how == isAsked, how == isStopped:
+		return atOnce
+	default:
+		return 0
+	}
+}
+
+// atOnce covers a few requests to the API server.
+const atOnce = 100 * time.Millisecond
+
+func (d durations) margin() time.Duration { return d.lease - d.renew }
 
 func TestNextLeaderNeverBeginsUnderRunningWork(t *testing.T) {
 	for _, s := range shapes {
 		for _, hasReleaseOnCancel := range []bool{true, false} {
-			for _, how := range []ending{isRefused, hangs, isAsked, isStopped} {
+			for _, how := range []ending{isRefused, hangs, isIsolated, isAsked, isStopped} {
 				for _, d := range []durations{usual, slow} {
 					t.Run(fmt.Sprintf("%s/ReleaseOnCancel %t/%s/%v", s.name, hasReleaseOnCancel, how, d.lease), func(t *testing.T) {
 						checkEnding(t, d, s, hasReleaseOnCancel, how)
@@ -150,7 +185,7 @@ func checkEnding(t *testing.T, d durations, s shape, hasReleaseOnCancel bool, ho
 	if ours.next < ours.workStopped {
 		t.Errorf("two leaders work for %v", ours.workStopped-ours.next)
 	}
-	if late := ours.heardStop - ours.told; late > time.Second/2 && ours.workStopped-ours.told > quickStop {
+	if late := ours.heardStop - ours.told; late > d.longestDelay(s, how) {
 		t.Errorf("OnStoppedLeading follows the end of the context after %v", late)
 	}
 	if wait := ours.next - ours.told; wait > d.longestWait(s, hasReleaseOnCancel, how) {
@@ -162,7 +197,7 @@ func TestWorkThatWeCannotSeeGetsTheMarginOfClientGo(t *testing.T) {
 	for _, how := range []ending{isRefused, isAsked} {
 		inWorld(t, usual, func(w *world) {
 			got := w.endLeader(shape{windsDown: time.Second, leavesCallback: true}, true, how)
-			if wait := got.next - got.told; wait < w.lease-w.renew {
+			if wait := got.next - got.told; wait < w.margin() {
 				w.t.Errorf("%s: the next leader begins after %v", how, wait)
 			}
 		})

@@ -27,7 +27,7 @@ func (l *Lock) Context(parent context.Context) (context.Context, context.CancelF
 	ctx, cancel := l.core().Context(parent)
 	return ctx, func() {
 		cancel()
-		l.core().ReleaseStopped()
+		l.core().RecordWorkStopped()
 	}
 }
 

@@ -33,7 +33,9 @@
 // The lock does not release a lost lease while the work may still run. So the next leader waits until the TTL has ended, even if Redis
 // has only lost its data. To shorten that wait, let RunOrDie return instead of exiting, wait for the work, and then call cancel. That
 // call tells the lock that the work has ended. It also hands over after a step-down. A program that exits instead is followed after
-// LeaseDuration minus RenewDeadline with ReleaseOnCancel, and after the TTL without it.
+// LeaseDuration minus RenewDeadline with ReleaseOnCancel, and after the TTL without it. With OrLease, the work of a leader that has lost
+// the API server always gets that shorter time, as with a Lease. The time is a second at least. Followers poll a Kubernetes Lease, so
+// with OrLease or AndLease they begin up to 3s later with FastHandover and the usual durations, and up to 10s later without it.
 //
 // Leave the option Recovery off, which client-go has from v0.38. It lets an elector resume its term after the event "stopped leading",
 // without a callback. This lock ends the term at that event and refuses to resume it, so that work never goes on under another epoch.

@@ -159,3 +159,29 @@ func read(t *testing.T, l rl.Interface) (*rl.LeaderElectionRecord, string) {
 	}
 	return r, string(raw)
 }
+
+// client-go cuts these LeaseDurations to whole seconds, which leaves no more than the RenewDeadline.
+func TestStepDownLeavesTheMarginOfALeaseDurationWithAFraction(t *testing.T) {
+	for lease, renew := range map[time.Duration]time.Duration{1900 * time.Millisecond: 1500 * time.Millisecond, 2500 * time.Millisecond: 2 * time.Second} {
+		redisnodes.InBoth(t, func(t *testing.T, s servers) {
+			short := func(_ *resourcelock.Config, lec *leaderelection.LeaderElectionConfig) {
+				lec.LeaseDuration, lec.RenewDeadline, lec.RetryPeriod = lease, renew, 200*time.Millisecond
+			}
+			a := newCandidate(t, s.Manager(t), "a", short)
+			ctx, cancel := a.lock.Context(t.Context())
+			defer cancel()
+			a.runIn(t, ctx)
+			time.Sleep(time.Second)
+			b := newCandidate(t, s.Manager(t), "b", short, fast).run(t)
+			time.Sleep(time.Second)
+			must.Succeed(t, election.RequestStepDown(t.Context(), s.Manager(t), "ns", "name"))
+			<-ctx.Done()
+			if time.Sleep(lease - renew); len(b.epochs()) > 0 {
+				t.Errorf("%v: the next leader has begun within the margin", lease)
+			}
+			if time.Sleep(time.Second); len(b.epochs()) != 1 {
+				t.Errorf("%v: the next leader has not begun a second after the margin", lease)
+			}
+		})
+	}
+}

@@ -13,7 +13,8 @@ const objectsOfADay = 24
 var dayRows = []row{
 	{
 		name: "day-cut-off", title: "a working replica alone loses the API server", stage: days, prepare: twoReplicas,
-		measure: dayDespite((*replica).loseAPI), limit: &limit{newObject: 25*time.Second - noticeTime, fixed: noticeTime},
+		measure: dayDespite((*replica).loseAPI),
+		limit:   &limit{newObject: 25*time.Second - noticeTime, fixed: noticeTime, moreForRedlockelect: leaseDuration - renewDeadline},
 	},
 	{
 		name: "day-restart", title: "the API server returns after 45 s", stage: days, prepare: twoReplicas, incident: killedFor45s,

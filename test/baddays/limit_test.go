@@ -39,13 +39,14 @@ type limit struct {
 	redisAloneMayExit bool          // Its leader may exit once, whatever the control does.
 
 	// These bounds do not depend on the control.
-	noWork        time.Duration
-	newObject     time.Duration
-	failingObject time.Duration // No pace shortens it, because the back-off of a work queue decides it.
-	requests      int
-	took          time.Duration
-	moreForShards time.Duration // It is added to newObject.
-	fixed         time.Duration // It is added to noWork and newObject, for the times that no pace shortens.
+	noWork              time.Duration
+	newObject           time.Duration
+	failingObject       time.Duration // No pace shortens it, because the back-off of a work queue decides it.
+	requests            int
+	took                time.Duration
+	moreForShards       time.Duration // It is added to newObject.
+	moreForRedlockelect time.Duration // It is added to newObject.
+	fixed               time.Duration // It is added to noWork and newObject, for the times that no pace shortens.
 }
 
 // isJudged reports whether the short form runs a cell. The control runs too.
@@ -81,6 +82,9 @@ func (r row) allows(s setup, control cost) cost {
 	}
 	if s.way.hasShards() {
 		most.newObject += p.scale(l.moreForShards)
+	}
+	if s.way.hasRedlockelect() {
+		most.newObject += p.scale(l.moreForRedlockelect)
 	}
 	most.took, most.suspension = p.scale(l.took)+backoffSlack, most.newObject
 	most.writes = control.writes - 2 // This is a lower bound. A write at either end of the fault may or may not count.

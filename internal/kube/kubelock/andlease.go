@@ -105,7 +105,10 @@ func (s *andLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) 
 		_ = won.Release(ctx) // After a failure, the term expires in both stores.
 		return nil, err
 	}
-	return &term{Term: won}, nil
+	shorten := func(ctx context.Context, ttl time.Duration) error {
+		return errors.Join(shortenInRedis(ctx, won, both.Lease, ttl), both.shortenLease(ctx, ttl))
+	}
+	return &term{Term: won, shorten: shorten}, nil
 }
 
 // acquireRedis keeps the Lease while it waits for a lock delay, for two TTLs at most.
@@ -152,6 +155,14 @@ func (t *andLeaseTerm) renewLease(ctx context.Context) error {
 	defer cancel()
 	_, err := t.holding.Renew(ctx, t.claim)
 	t.isAPIFailing.Store(err != nil && !errors.Is(err, context.Canceled))
+	return err
+}
+
+// shortenLease makes the Kubernetes Lease expire after ttl.
+func (t *andLeaseTerm) shortenLease(ctx context.Context, ttl time.Duration) error {
+	claim := t.claim
+	claim.Stated = ttl
+	_, err := t.holding.Renew(ctx, claim)
 	return err
 }
 

@@ -24,6 +24,9 @@ type Config struct {
 	MaxAPIOutage      time.Duration
 	FastHandover      bool
 
+	// Work is WorkRuns, or WorkRunsInCallback for an owner that calls PrepareExit.
+	Work Work
+
 	// PollPeriod is the time between a follower's reads of the Kubernetes Lease. It defaults to the RetryPeriod.
 	PollPeriod time.Duration
 
@@ -67,7 +70,7 @@ func newLock(cfg Config) (*Lock, error) {
 		return nil, err
 	}
 	cfg.Identity = c.Identity
-	l := &Lock{cfg: cfg, candidate: c, contexts: make(map[*workContext]struct{}), last: cfg.LastTerm}
+	l := &Lock{cfg: cfg, candidate: c, contexts: make(map[*workContext]struct{}), work: cfg.Work, last: cfg.LastTerm}
 	l.metrics = leadermetrics.AttachAfter(c, cfg.LastMetrics)
 	l.cfg.LastMetrics = nil // Otherwise each Lock of a loop would keep all earlier ones in memory.
 	l.store, err = newStore(l)

@@ -24,7 +24,7 @@ func (l *Lock) BaseContextFrom(parent context.Context) context.Context {
 }
 
 func (l *Lock) Start(ctx context.Context) error {
-	l.managed.Store(true)
+	l.recordManager()
 	ctx, cancel := l.newContext(ctx, redlock.ErrNotHeld)
 	defer cancel()
 	defer l.candidate.StartChecks(ctx)()
@@ -36,6 +36,16 @@ func (l *Lock) Start(ctx context.Context) error {
 		t.Stop(candidate.ErrStopping)
 	}
 	return nil
+}
+
+// recordManager records that the work runs in a manager, which may have begun to lead already.
+func (l *Lock) recordManager() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.work = WorkRunsInManager
+	if l.term != nil {
+		l.term.work = l.work
+	}
 }
 
 // workContext is the context of work that belongs to the current term, or to the next.
@@ -67,6 +77,16 @@ func (l *Lock) newContext(parent context.Context, survives error) (context.Conte
 	}
 }
 
+// wouldCancel reports whether this cause would end a context that the program has not ended itself. The caller holds l.mu.
+func (l *Lock) wouldCancel(cause error) bool {
+	for work := range l.contexts {
+		if work.Err() == nil && !errors.Is(cause, work.survives) {
+			return true
+		}
+	}
+	return false
+}
+
 // cancelContexts ends the work of t. It reports false, and does nothing, unless t is the current term.
 func (l *Lock) cancelContexts(t *term, cause error) bool {
 	l.mu.Lock()
@@ -81,9 +101,6 @@ func (l *Lock) cancelContexts(t *term, cause error) bool {
 func (l *Lock) cancelContextsLocked(cause error) {
 	for work := range l.contexts {
 		if !errors.Is(cause, work.survives) {
-			if l.term != nil && work.Err() == nil && errors.Is(cause, candidate.ErrSteppedDown) {
-				l.term.wasInterrupted = true
-			}
 			work.cancel(cause)
 			delete(l.contexts, work)
 		}

@@ -32,15 +32,13 @@ type Lock struct {
 	eventSubject func() *coordinationv1.Lease // The function is nil without a Kubernetes Lease.
 	hasCampaign  bool                         // Campaign was called, so a caller of Get is not the elector.
 
-	// managed says that Start was called. A manager ends its elector only after the Runnables have returned.
-	managed atomic.Bool
-
-	// stopped is the last term in which the elector has stopped leading. releaseLost clears it.
+	// stopped is the last term in which the elector has stopped leading. forgetLastTerm clears it.
 	stopped atomic.Pointer[term]
 
 	mu         sync.Mutex
 	term       *term                     // A lost term stays here until the elector has stopped leading.
 	contexts   map[*workContext]struct{} // A context leaves the set when it ends.
+	work       Work                      // Each term begins with this knowledge of its work.
 	hasLed     bool                      // The elector has led at least once.
 	electorTTL time.Duration             // The last attempt to acquire the lease has asked for this TTL.
 	holderTTL  time.Duration             // The last observed holder renews with this TTL.
@@ -102,18 +100,7 @@ func (l *Lock) RecordEvent(s string) {
 	case becameLeader:
 		l.recordLeading()
 	case stoppedLeading:
-		t := l.currentTerm()
-		l.endTerm(t, candidate.ErrLost)
-		l.stopped.Store(t)
-		if l.managed.Load() && !l.hasGivenUp(t) {
-			l.ReleaseStopped()
-		}
-		if t != nil && t.abandon != nil {
-			t.abandon()
-		}
-		if l.isReleaseDue(t) && !l.hasCampaign { // The owner of a Campaign knows more about the work, and decides for itself.
-			l.ReleaseAfterMargin()
-		}
+		l.onElectorStopped()
 	}
 	l.recordEvent(corev1.EventTypeNormal, "LeaderElection", l.cfg.Identity+" "+s)
 }

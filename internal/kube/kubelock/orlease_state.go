@@ -86,6 +86,9 @@ type redisState struct {
 	renewal renewalStatus
 }
 
+// isRenewed reports whether the renewals of the Lease succeed. A renewal that hangs has no error yet, but lets the Lease expire.
+func (l *leaseState) isRenewed() bool { return l.renewal.err == nil && l.validUntil.Until() > 0 }
+
 // marks reports whether the last sent write names the latest copy.
 func (l *leaseState) marks(r *redisState) bool { return r.copy != nil && l.marked == r.copyID }
 

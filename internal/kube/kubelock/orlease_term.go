@@ -195,16 +195,16 @@ func (t *orLeaseTerm) releaseCopy(ctx context.Context, timeout time.Duration, re
 	}
 }
 
-// abandon ends the renewals of a term that is not released, and removes its mark. So nobody has to wait for MaxAPIOutage, also if
-// Redis goes away now.
-func (t *orLeaseTerm) abandon() {
+// abandon ends the renewals of a term that is not released. If it may write, it removes the mark. So nobody has to wait for
+// MaxAPIOutage, also if Redis goes away now.
+func (t *orLeaseTerm) abandon(mayWrite bool) {
 	t.renewers.stop()
 	t.mu.Lock()
 	claim, validUntil := t.lease.claim, t.checkValidity()
 	drift := claim.LeaseDuration - t.store.cfg.Manager.Validity(claim.LeaseDuration)
 	// Each write makes followers begin their wait again, so this one states only the time that is left.
 	claim.Stated = min(time.Until(validUntil)+drift, claim.LeaseDuration)
-	removesMark := !validUntil.IsZero() && t.lease.mayBeMarked && t.lease.validUntil.Until() > 0
+	removesMark := mayWrite && !validUntil.IsZero() && t.lease.mayBeMarked && t.lease.validUntil.Until() > 0
 	if removesMark {
 		t.setMark(orlease.NoCopy)
 	}
@@ -218,19 +218,32 @@ func (t *orLeaseTerm) abandon() {
 	t.renewers.Wait()
 }
 
-// shorten makes a term that was abandoned expire after ttl in both stores. The term first stops counting on the longer validity.
-func (t *orLeaseTerm) shorten(ctx context.Context, ttl time.Duration) (err error) {
+// isCutOff reports whether the term cannot renew its Kubernetes Lease.
+func (t *orLeaseTerm) isCutOff() bool {
 	t.mu.Lock()
-	claim, latest, isLeaseValid := t.lease.claim, t.redis.copy, t.lease.validUntil.Until() > 0
+	defer t.mu.Unlock()
+	return !t.lease.isRenewed()
+}
+
+// shorten ends the renewals, and makes the term expire after ttl in the stores that answer. The term first stops counting on the
+// longer validity.
+func (t *orLeaseTerm) shorten(ctx context.Context, ttl time.Duration) (err error) {
+	t.renewers.stop()
+	t.mu.Lock()
+	claim, latest := t.lease.claim, t.redis.copy
+	writesLease := t.lease.isRenewed()
 	if end := boottime.Now().Add(t.store.cfg.Manager.Validity(ttl)); t.lease.validUntil.After(end) {
 		t.lease.validUntil = end
+	}
+	if writesLease {
+		t.setMark(orlease.NoCopy)
 	}
 	t.checkValidity()
 	t.mu.Unlock()
 	if latest != nil && latest.Held() {
 		err = latest.Extend(ctx, ttl)
 	}
-	if isLeaseValid { // abandon has stopped counting on the mark, so this write needs none.
+	if writesLease {
 		claim.Stated = ttl
 		_, err = t.holding.Renew(ctx, claim)
 	}

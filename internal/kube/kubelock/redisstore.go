@@ -143,12 +143,13 @@ func (s redisStore) acquire(ctx context.Context, attempt candidate.Attempt) (*te
 		attempt.AwaitDelay = true
 		won, err = s.candidate.Acquire(ctx, attempt)
 	}
-	return &term{Term: won, shorten: func(ctx context.Context, ttl time.Duration) error { return shortenInRedis(ctx, won, ttl) }}, err
+	shorten := func(ctx context.Context, ttl time.Duration) error { return shortenInRedis(ctx, won, won.Lease, ttl) }
+	return &term{Term: won, shorten: shorten}, err
 }
 
 // shortenInRedis also wakes the followers, which would sleep until the expiry that they know.
-func shortenInRedis(ctx context.Context, t *candidate.Term, ttl time.Duration) error {
-	if err := t.Lease.Extend(ctx, ttl); err != nil {
+func shortenInRedis(ctx context.Context, t *candidate.Term, inRedis candidate.Lease, ttl time.Duration) error {
+	if err := inRedis.Extend(ctx, ttl); err != nil {
 		return err
 	}
 	return t.WakeFollowers(ctx)

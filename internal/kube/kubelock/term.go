@@ -8,6 +8,7 @@ import (
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/redlock"
 )
 
 // term is a candidate.Term, with what client-go has reported of it. It lasts until the release of the lease, or until the elector
@@ -16,26 +17,51 @@ type term struct {
 	*candidate.Term
 
 	// abandon tells the store that the elector has stopped leading. It has no effect after a release, and may be nil.
-	abandon func()
+	abandon func(mayWrite bool)
 
-	// shorten makes the lease expire after this time. It is nil for a store that cannot do that.
+	// shorten makes the lease expire after this time.
 	shorten func(context.Context, time.Duration) error
 
-	led       bool      // The elector has reported that it leads, so a loss must end its work.
-	unwatch   func()    // unwatch ends the watch for a loss. It is set together with led.
-	renewedAt time.Time // The acquisition counts as the first renewal.
-	givesUpAt time.Time // While renewals fail, the elector gives up at this time. Otherwise the time is zero.
+	led           bool          // The elector has reported that it leads, so a loss must end its work.
+	unwatch       func()        // unwatch ends the watch for a loss. It is set together with led.
+	renewedAt     time.Time     // The acquisition counts as the first renewal.
+	givesUpAt     time.Time     // While renewals fail, the elector gives up at this time. Otherwise the time is zero.
+	renewDeadline time.Duration // No renewal of the elector has had more time.
 
-	renewDeadline  time.Duration // No renewal of the elector has had more time.
-	wasInterrupted bool          // A step-down has ended a context that the program had not ended.
-	isReleaseDue   bool          // The elector has asked for the release, which waits for the work.
+	// whenToRelease has last decided on plan, given why and work. released is closed when the plan atOnce has been carried out.
+	why      cause
+	work     Work
+	plan     releaseTime
+	released chan struct{}
 }
 
 // held reports whether the lease of t is valid now. t may be nil.
 func (t *term) held() bool { return t != nil && t.Held() }
 
-// isSteppingDown reports whether the leader of t has stepped down, and still holds the lease. t may be nil.
-func (t *term) isSteppingDown() bool { return t.held() && t.led && t.SteppedDown() }
+func (t *term) isLost() bool { return errors.Is(t.Lease.Err(), redlock.ErrLockLost) }
+
+// cause returns why t ends. A loss counts even if the term was ending for another cause.
+func (t *term) cause() cause {
+	if t.isLost() {
+		return lost
+	}
+	return t.why
+}
+
+// stepDownCause returns the cause for a leader that steps down now.
+func (t *term) stepDownCause() cause {
+	if both, hasBoth := t.Lease.(*orLeaseTerm); hasBoth && both.isCutOff() {
+		return cutOff
+	}
+	return asked
+}
+
+// hasGivenUp reports whether the elector has reached its RenewDeadline.
+func (t *term) hasGivenUp() bool {
+	return t.led && !t.givesUpAt.IsZero() && !time.Now().Before(t.givesUpAt)
+}
+
+func (t *term) margin() time.Duration { return marginOf(t.LeaseDuration(), t.renewDeadline) }
 
 var (
 	errTermLost = errors.New("the lease was lost, and the elector has not stopped leading yet")
@@ -57,6 +83,7 @@ func (l *Lock) beginTerm(t *term) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.term, t.renewedAt = t, time.Now()
+	t.work, t.released = l.work, make(chan struct{})
 }
 
 // recordLeading records that the elector has reported that it leads, and watches for the loss of the lease, which may have happened
@@ -83,23 +110,13 @@ func (l *Lock) recordRenewal(t *term) {
 	t.renewedAt, t.givesUpAt = time.Now(), time.Time{}
 }
 
-// stepDownIfAsked tells the work of a leader that was asked to step down, or is unhealthy.
-func (l *Lock) stepDownIfAsked(t *term) {
-	if !l.hasLedIn(t) {
-		return
-	}
-	if cause := t.StopCause(); errors.Is(cause, candidate.ErrSteppedDown) {
-		l.stepDown(t, cause)
-	}
-}
-
-func (l *Lock) stepDown(t *term, cause error) {
-	if !l.hasLedIn(t) || !l.cancelContexts(t, cause) {
-		return
-	}
-	isNews := t.Cause() == nil
-	if t.Stop(cause); isNews {
-		l.info("Asked to step down", "epoch", t.Epoch, "reason", cause.Error())
+// recordDeadline takes the context of a renewal, whose deadline tells the elector's RenewDeadline.
+func (l *Lock) recordDeadline(ctx context.Context, t *term) {
+	deadline, hasDeadline := ctx.Deadline()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if hasDeadline {
+		t.renewDeadline = max(t.renewDeadline, time.Until(deadline))
 	}
 }
 
@@ -116,11 +133,11 @@ func (l *Lock) onLost(t *term) {
 	}
 }
 
-// endTerm ends t, which may be nil, and its work. If the lease was not released, it expires.
+// endTerm ends t and its work. If the lease was not released, it expires.
 func (l *Lock) endTerm(t *term, cause error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if t == nil || l.term != t {
+	if l.term != t {
 		return
 	}
 	l.term, l.last = nil, t.summary()
@@ -130,33 +147,6 @@ func (l *Lock) endTerm(t *term, cause error) {
 		l.cancelContextsLocked(cause)
 		t.MarkReturned() // client-go does not report when the work returns.
 		t.End()
-	}
-}
-
-// releaseLost lets others lead if the lease of the last term is lost. The work must have returned.
-func (l *Lock) releaseLost() {
-	if t := l.stopped.Swap(nil); t != nil {
-		t.ReleaseLost(context.Background())
-	}
-}
-
-// ReleaseStopped releases the last term if it was lost, or if its leader has stepped down. The work must have returned.
-func (l *Lock) ReleaseStopped() {
-	t := l.stopped.Load()
-	l.releaseLost()
-	l.releaseSteppedDown(t)
-}
-
-// releaseSteppedDown releases t, which may be nil, if it has stepped down and is still held.
-func (l *Lock) releaseSteppedDown(t *term) {
-	if !t.isSteppingDown() {
-		return
-	}
-	l.mu.Lock()
-	l.last = t.summary() // The others get their turn from now on.
-	l.mu.Unlock()
-	if t.unlock(context.Background()) == nil {
-		l.info("Released the lease", "epoch", t.Epoch)
 	}
 }
 
@@ -172,14 +162,6 @@ func (l *Lock) recordFailure(ctx context.Context) {
 	if l.term != nil {
 		l.term.givesUpAt = givesUpAt
 	}
-}
-
-// hasGivenUp reports whether the elector has reached its RenewDeadline in t, which may be nil. It then stops without waiting for the
-// work, so others must wait for the TTL.
-func (l *Lock) hasGivenUp(t *term) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return t != nil && t.led && !t.givesUpAt.IsZero() && !time.Now().Before(t.givesUpAt)
 }
 
 // awaitHealth waits until this candidate may lead, for as long as a call may take.
@@ -241,12 +223,16 @@ type LastTerm struct {
 }
 
 // summary returns what to remember of t, which ends now. After a step-down the candidate leaves the lease to others for a third of the
-// TTL. With client-go's defaults every other candidate tries to acquire it in that time.
+// TTL after the release. With client-go's defaults every other candidate tries to acquire it in that time.
 func (t *term) summary() LastTerm {
-	if t.SteppedDown() {
-		return LastTerm{pausedUntil: time.Now().Add(t.LeaseDuration() / 3)}
+	if !t.SteppedDown() {
+		return LastTerm{epoch: t.Epoch}
 	}
-	return LastTerm{epoch: t.Epoch}
+	pause := t.LeaseDuration() / 3
+	if t.plan == afterMargin {
+		pause += t.margin()
+	}
+	return LastTerm{pausedUntil: time.Now().Add(pause)}
 }
 
 // LastTerm returns the Config.LastTerm of the next Lock.

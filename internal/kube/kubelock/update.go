@@ -9,7 +9,6 @@ import (
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/redlock"
 )
 
 func (l *Lock) Create(ctx context.Context, ler rl.LeaderElectionRecord) error {
@@ -28,7 +27,7 @@ func (l *Lock) Create(ctx context.Context, ler rl.LeaderElectionRecord) error {
 
 func (l *Lock) Update(ctx context.Context, ler rl.LeaderElectionRecord) error {
 	if ler.HolderIdentity == "" {
-		return l.release(ctx)
+		return l.onReleaseRequested(ctx)
 	}
 	err := l.hold(ctx, ler)
 	if err != nil {
@@ -62,7 +61,7 @@ func (l *Lock) acquire(ctx context.Context, ler rl.LeaderElectionRecord) error {
 	l.mu.Lock()
 	l.electorTTL = ttl
 	l.mu.Unlock()
-	l.releaseLost()
+	l.forgetLastTerm()
 	attempt := candidate.Attempt{
 		LeaseDuration: ttl,
 		FloorTimeout:  candidate.Timeout{After: callTimeout(ttl), Name: "a third of the lease duration"},
@@ -100,41 +99,3 @@ func (l *Lock) renew(ctx context.Context, t *term) error {
 
 // callTimeout bounds an acquisition or a renewal: client-go sets no timeout while it acquires.
 func callTimeout(ttl time.Duration) time.Duration { return ttl / 3 }
-
-// release releases the lease if this candidate holds it. It never touches the lease of another candidate, whose record client-go
-// may have read just before. When our validity is over there is nothing to release, and release returns without the network, so
-// that it does not delay the end of the work. An elector that has given up releases nothing either, nor does one that a
-// step-down has cancelled: its work still runs.
-func (l *Lock) release(ctx context.Context) error {
-	t := l.currentTerm()
-	if !t.held() || l.hasGivenUp(t) || l.postponeRelease(t) {
-		return nil
-	}
-	l.cancelContexts(t, redlock.ErrNotHeld) // The work must be told before others can lead.
-	err := t.unlock(ctx)
-	l.endTerm(t, redlock.ErrNotHeld)
-	if errors.Is(err, redlock.ErrLockLost) || errors.Is(err, redlock.ErrInconclusive) || errors.Is(err, redlock.ErrClosed) {
-		return l.wrap("releasing", err)
-	}
-	if err != nil {
-		l.info("Released the lease, but not on every node", "reason", err.Error())
-		return nil
-	}
-	l.info("Released the lease", "epoch", t.Epoch)
-	return nil
-}
-
-// unlock releases the lease of t. It returns at the end of the validity at the latest, because client-go stops the work only
-// afterwards. The release continues in the background.
-func (t *term) unlock(ctx context.Context) error {
-	end := time.NewTimer(time.Until(t.Lease.ValidUntil()))
-	defer end.Stop()
-	done := make(chan error, 1)
-	go func() { done <- t.Release(ctx) }()
-	select {
-	case err := <-done:
-		return err
-	case <-end.C:
-		return redlock.ErrInconclusive
-	}
-}

@@ -117,7 +117,7 @@ func (p *pod) run(t *testing.T, elector leaderelection.LeaderElectionConfig) {
 		defer close(p.done)
 		leaderelection.RunOrDie(ctx, elector)
 		if errors.Is(context.Cause(work), candidate.ErrSteppedDown) {
-			p.lock.ReleaseStopped()
+			p.lock.RecordWorkStopped()
 		}
 	}()
 	t.Cleanup(func() {
