@@ -2,8 +2,10 @@ package election_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"net/http"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -20,6 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -113,5 +116,23 @@ func TestWarmControllerReconcilesInItsTermOnly(t *testing.T) {
 	queue.Add(request("late"))
 	if _, ok := done.epochOf("late"); ok || queue.Len() > 0 {
 		t.Error("the controller continues after the loss")
+	}
+}
+
+// This is the control of ExampleRestartable.
+func TestRestartableNamesTheOptionThatASecondControllerLacks(t *testing.T) {
+	manager, end := newManager()
+	defer end()
+	name := rand.Text() // controller-runtime remembers the names of earlier runs of this test.
+	cfg := election.Config{Manager: manager, Name: "orders", RetryPeriod: 10 * time.Millisecond}
+	elected := must.Get(election.Restartable(cfg, func() (controller.Controller, error) {
+		return controller.NewUnmanaged(name, controller.Options{Reconciler: new(reconciled)})
+	}))
+	ended := make(chan error, 1)
+	go func() { ended <- elected.Start(t.Context()) }()
+	wait.For(t, "the first term begins", elected.IsLeader)
+	must.Succeed(t, elected.StepDown(t.Context()))
+	if err := <-ended; err == nil || !strings.Contains(err.Error(), "SkipNameValidation") {
+		t.Errorf("Start returned %v", err)
 	}
 }

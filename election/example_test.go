@@ -9,6 +9,11 @@ import (
 	"github.com/alicebob/miniredis/v2"
 	"github.com/redis/go-redis/v9"
 	"k8s.io/client-go/tools/leaderelection"
+	"k8s.io/client-go/util/workqueue"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -174,47 +179,51 @@ func ExampleElector_Proclaim() {
 	// "" is at ""
 }
 
-// worker is a controller-runtime Runnable, as controllers are.
-type worker struct{}
-
-func (worker) Start(ctx context.Context) error {
-	epoch, _ := election.EpochFrom(ctx)
-	fmt.Println("working under epoch", epoch)
-	<-ctx.Done()
-	return nil
-}
-
-// A controller-runtime manager would call Start, after mgr.Add(r). RequestStepDown works from any process.
+// Each term gets a new controller. A controller-runtime manager would call Start, after mgr.Add(elected).
 func ExampleRestartable() {
 	manager, end := newManager()
 	defer end()
 	ctx, stop := context.WithCancel(context.Background())
-	r, err := election.Restartable(election.Config{
-		Manager: manager, Name: "orders", RetryPeriod: 10 * time.Millisecond,
-	}, func() (worker, error) { return worker{}, nil })
+	defer stop()
+
+	epochs := make(chan uint64)
+	reconciler := reconcile.Func(func(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
+		epoch, _ := election.EpochFrom(ctx)
+		epochs <- epoch
+		return reconcile.Result{}, nil
+	})
+	// An operator has source.Kind(mgr.GetCache(), ...) in this place.
+	orders := source.Func(func(_ context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
+		queue.Add(reconcile.Request{})
+		return nil
+	})
+	cfg := election.Config{Manager: manager, Name: "orders", RetryPeriod: 10 * time.Millisecond}
+	elected, err := election.Restartable(cfg, func() (controller.Controller, error) {
+		c, err := controller.NewUnmanaged("orders", controller.Options{
+			Reconciler:         reconciler,
+			SkipNameValidation: ptr.To(true), // The controller of the next term has the same name.
+		})
+		if err != nil {
+			return nil, err
+		}
+		return c, c.Watch(orders)
+	})
 	if err != nil {
 		panic(err)
 	}
-	done := make(chan error)
-	go func() { done <- r.Start(ctx) }()
+	go func() {
+		defer close(epochs)
+		fmt.Println("Start returned", elected.Start(ctx))
+	}()
 
-	leaders := election.Watch(ctx, manager, "", "orders")
-	for l := range leaders {
-		if l.Epoch == 1 {
-			fmt.Println("step down:", election.RequestStepDown(ctx, manager, "", "orders"))
-		}
-		if l.Epoch == 2 { // nobody else took part
-			break
-		}
-	}
-	for !r.IsLeader() {
-		time.Sleep(time.Millisecond)
-	}
+	fmt.Println("reconciled under epoch", <-epochs)
+	fmt.Println("step down:", elected.StepDown(ctx))
+	fmt.Println("reconciled under epoch", <-epochs) // Nobody else took part.
 	stop()
-	fmt.Println(<-done)
-	// Unordered output:
-	// working under epoch 1
+	<-epochs
+	// Output:
+	// reconciled under epoch 1
 	// step down: <nil>
-	// working under epoch 2
-	// <nil>
+	// reconciled under epoch 2
+	// Start returned <nil>
 }

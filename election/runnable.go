@@ -43,8 +43,12 @@ func Runnable(cfg Config, r Starter) (*ElectedRunnable, error) {
 // Restartable returns an ElectedRunnable that calls construct for new work before every term. After a loss, or after it has
 // stepped down, it waits until the old work has returned, and takes part again. The manager continues.
 //
-// construct can return a controller.NewUnmanaged with SkipNameValidation. controller-runtime does not remove the event
-// handlers of a controller from the manager's cache when the controller ends.
+// A controller needs SkipNameValidation, as in the example, because controller-runtime accepts each name only once in a process.
+// Without it, construct fails before the second term, and that stops the manager:
+//
+//	c, err := controller.NewUnmanaged("orders", controller.Options{Reconciler: r, SkipNameValidation: ptr.To(true)})
+//
+// controller-runtime does not remove the event handlers of a controller from the manager's cache when the controller ends.
 //
 // Config is used as by Runnable.
 func Restartable[S Starter](cfg Config, construct func() (S, error)) (*ElectedRunnable, error) {
