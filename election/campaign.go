@@ -178,6 +178,6 @@ func (e *Elector) recordResult(ctx context.Context, err error) {
 	case err != nil:
 		e.logger.V(1).Info("Election is still interrupted", "reason", err.Error())
 	}
-	e.warner.RecordAttempt(err)
+	e.candidate.Warner.RecordAttempt(err)
 	e.failure.Store(&err)
 }

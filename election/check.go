@@ -12,9 +12,9 @@ func (e *Elector) Name() string {
 }
 
 // Check is a health check (k8s.io/apiserver's HealthChecker, controller-runtime's healthz.Checker). It fails when a term
-// was lost and OnStartedLeading has not returned a LeaseDuration later: the process works without the lease, and cannot
-// lead again. It also fails after Config.StopTimeout. Followers are healthy, even while they cannot reach Redis.
+// was lost and OnStartedLeading or OnStoppedLeading has not returned a LeaseDuration later: the process works without the lease, and
+// cannot lead again. It also fails after Config.StopTimeout. Followers are healthy, even while they cannot reach Redis.
 func (e *Elector) Check(*http.Request) error { return e.candidate.Check() }
 
-// Stopping returns for how long the work has been told to stop without returning, or 0.
+// Stopping returns for how long the work has been told to stop without returning, or 0. OnStoppedLeading counts as work.
 func (e *Elector) Stopping() time.Duration { return e.candidate.Stopping() }

@@ -48,9 +48,9 @@ type Config struct {
 	Callbacks leaderelection.LeaderCallbacks
 
 	// OnLeader is called for every change that this candidate observes, once and in order: for every new term, including
-	// its own; for every new advertised value or rank; and with the zero Leader when nobody leads. It reports
-	// more than Callbacks.OnNewLeader, which is there for code that comes from client-go: prefer OnLeader. Both are optional, and
-	// nothing waits for them.
+	// its own; for every new advertised value or rank; and with the zero Leader when nobody leads, or when reads of Redis have
+	// failed for the leader's LeaseDuration. It reports more than Callbacks.OnNewLeader, which is there for code that comes from
+	// client-go: prefer OnLeader. Both are optional, and nothing waits for them.
 	OnLeader func(Leader)
 
 	// Advertise is a value that others can read while this candidate leads, such as the address at which it serves: see
@@ -96,9 +96,9 @@ type Config struct {
 	// number hands over sooner, but also after a short hiccup. Defaults to 3.
 	FailureThreshold int
 
-	// StopTimeout is how long the work may take to return after its context has ended. Then Check fails, so that a liveness probe
-	// ends the process. The lease is never released under running work. By default there is no limit, and work that takes more
-	// than a LeaseDuration is logged.
+	// StopTimeout is how long the work and OnStoppedLeading may take to return after the context of the work has ended. Then Check fails,
+	// so that a liveness probe ends the process, and the log says why. The lease is never released under running work. By default there
+	// is no limit, and work that takes more than a LeaseDuration is logged.
 	StopTimeout time.Duration
 
 	// ProofOfDeath ends the term of a leader that has crashed as soon as the kubelet has started its container again, instead of after
@@ -107,7 +107,12 @@ type Config struct {
 	ProofOfDeath bool
 
 	// Logger receives changes of leader and problems (level 0), and details (level 1), with the keys "lease" and
-	// "identity". Defaults to no logs, except for the warnings that Lead and EpochFrom describe.
+	// "identity".
+	//
+	// Without a Logger, a candidate warns through package slog when Redis refuses it, when its attempts have failed for a LeaseDuration,
+	// when its work does not stop, when it observes an epoch that went back, and when Redis has no persistence and the Manager is not
+	// Volatile. A process logs each warning at most once a minute. A healthy election logs nothing. To silence the warnings, give
+	// logr.FromSlogHandler(slog.DiscardHandler): logr.Discard() is the same as no logger.
 	Logger logr.Logger
 
 	// Registerer registers the metrics of this election while Run runs. The package comment lists them. A registry accepts

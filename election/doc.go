@@ -54,8 +54,11 @@
 // # Callbacks
 //
 // OnStoppedLeading is called exactly once for every term, and never without one (client-go also calls it if the candidate
-// never led). OnStartedLeading is always called first. The release waits for OnStoppedLeading, so it should be quick. IsLeader
-// is already false when it is called.
+// never led). OnStartedLeading is always called first. IsLeader is already false when OnStoppedLeading is called.
+//
+// The work must end with its context. It must not wait for OnStoppedLeading, which in an orderly stop is called only after the work has
+// returned. The release then waits for OnStoppedLeading, so that should be quick. A callback that hangs is logged, and fails
+// [Elector.Check] after Config.StopTimeout.
 //
 // Do not end the process in OnStoppedLeading, as programs with client-go often do: the lease is released after it returns. End
 // the process when Run has returned.
@@ -124,6 +127,8 @@
 // subscriptions) they read the lease every RetryPeriod. If somebody deletes the lease by hand, or Redis loses it, the leader notices
 // that within RetryPeriod. Nobody else leads until its work has returned or its lease must have ended: see [redlock.WithLockDelay].
 //
+// A follower whose reads have failed for the leader's LeaseDuration reports that nobody leads, until Redis answers it again.
+//
 // # A leader per controller
 //
 // An Elector can be added to a controller-runtime manager. [Runnable] returns one that runs a controller while it leads. Give each
@@ -143,7 +148,7 @@
 //
 // The controllers share the caches of the manager, so each replica still watches all objects. The leaders are not balanced: one replica
 // may lead all controllers. A replica that loses one of its elections stops its manager, and with it all its controllers. To avoid that,
-// use [Restartable], which builds the controller anew for each term.
+// use [Restartable], which builds the controller anew for each term. That controller needs SkipNameValidation in its Options.
 //
 // # Many elections
 //

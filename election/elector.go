@@ -40,7 +40,7 @@ type Elector struct {
 	candidate *candidate.Candidate
 	lease     string // namespace/name
 	logger    logr.Logger
-	warner    *candidate.Warner // nil except in a Lead without Config.Logger
+	sighting  sighting // Only the goroutine of Run uses it.
 	notifier  leaderNotifier
 	metrics   *leadermetrics.Metrics // nil without Config.Registerer
 
@@ -52,6 +52,10 @@ type Elector struct {
 // New returns a candidate. It does nothing before Run. An error names the field of cfg and its value.
 func New(cfg Config) (*Elector, error) {
 	candidate.DefaultDurations(&cfg.LeaseDuration, &cfg.RenewDeadline, &cfg.RetryPeriod)
+	ownerWarns := cfg.Logger == candidate.OwnerWarns
+	if ownerWarns {
+		cfg.Logger = logr.Discard()
+	}
 	c, err := candidate.New(candidate.Config{
 		Manager: cfg.Manager, Namespace: cfg.Namespace, Name: cfg.Name, Identity: cfg.Identity, Advertise: cfg.Advertise,
 		QuorumFencing: cfg.QuorumFencing, FenceFloor: cfg.FenceFloor,
@@ -64,6 +68,9 @@ func New(cfg Config) (*Elector, error) {
 	}
 	if err := cfg.validate(); err != nil {
 		return nil, err
+	}
+	if !ownerWarns {
+		c.WarnThroughSlog(cfg.LeaseDuration)
 	}
 	cfg.Identity = c.Identity
 	e := &Elector{
@@ -167,7 +174,8 @@ func (e *Elector) currentTerm() *term {
 }
 
 // Leader returns the last observed leader, with an empty identity when nobody leads. It is always right about this
-// candidate. Another leader may already have been replaced by one that this candidate has not observed yet.
+// candidate. Another leader may already have been replaced by one that this candidate has not observed yet. When its reads of Redis have
+// failed for the leader's LeaseDuration, a follower names nobody.
 func (e *Elector) Leader() (identity string, epoch uint64) {
 	if t := e.currentTerm(); t != nil {
 		return e.cfg.Identity, t.Epoch

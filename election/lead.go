@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-
-	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 // errDone is the cause with which Lead ends its candidature when fn has returned.
@@ -20,10 +17,7 @@ var errDone = errors.New("the work is done")
 // ErrSteppedDown if fn had to stop because this leader was asked to step down. If ctx ends before fn was run, it returns the
 // error of ctx, with the text of the last error of Redis if the election was interrupted.
 //
-// Without Config.Logger, Lead warns through package slog when Redis refuses it, when its attempts have failed for a LeaseDuration, when
-// it observes an epoch that went back, and when Redis has no persistence and the Manager is not Volatile. A process logs each warning at
-// most once a minute. A healthy election logs nothing. To silence the warnings, give logr.FromSlogHandler(slog.DiscardHandler):
-// logr.Discard() is the same as no logger.
+// Without Config.Logger, Lead warns through package slog, as that field describes.
 //
 // Errors in cfg are reported as by New. Callbacks.OnStartedLeading must not be set; the other callbacks are
 // optional.
@@ -57,10 +51,6 @@ func Lead(ctx context.Context, cfg Config, fn func(ctx context.Context) error) e
 	e, err := New(cfg)
 	if err != nil {
 		return err
-	}
-	e.warner = candidate.NewWarner(cfg.Logger, slog.String("lease", e.lease), e.cfg.LeaseDuration)
-	if e.warner != nil {
-		e.candidate.WarnOfDataLoss()
 	}
 	switch err := e.Run(campaign); {
 	case led:

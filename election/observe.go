@@ -44,7 +44,7 @@ func (e *Elector) observeUntil(ctx context.Context, w *redlock.Watch, until cont
 // recordRead records the result of a read of the lease, and returns it.
 func (e *Elector) recordRead(h candidate.Holder, err error) (candidate.Holder, error) {
 	switch {
-	case err != nil:
+	case !e.sighting.record(h, err):
 	case !h.Held() || e.candidate.IsOwn(h): // its own lease is being released, or expires
 		e.recordVacancy()
 	default:
@@ -56,7 +56,7 @@ func (e *Elector) recordRead(h candidate.Holder, err error) (candidate.Holder, e
 // recordLeader records that h leads, which may be this candidate.
 func (e *Elector) recordLeader(h candidate.Holder) {
 	e.notifier.notify(leaderOf(h))
-	e.warner.RecordEpoch(h.Epoch)
+	e.candidate.Warner.RecordEpoch(h.Epoch)
 	if e.candidate.RecordLeader(h) {
 		e.logger.V(1).Info("New leader", "leader", h.HolderIdentity, "epoch", h.Epoch)
 	}

@@ -48,6 +48,7 @@ func (e *Elector) lead(ctx context.Context, t *term, work func(context.Context))
 	defer close(t.done)
 	defer t.LeaveToExpire() // also if a callback panics
 	workCtx := t.Begin(ctx)
+	t.SetRemedy("let the work return when its context ends; it must not wait for OnStoppedLeading, which is called only afterwards")
 	e.term.Store(t)
 	e.recordResult(ctx, nil)
 	e.recordLeader(t.Holder())
@@ -68,7 +69,7 @@ func (e *Elector) lead(ctx context.Context, t *term, work func(context.Context))
 	lost := t.End()
 	e.recordVacancy()
 	<-t.began // the lease may be lost before the goroutine of the work runs
-	e.cfg.Callbacks.OnStoppedLeading()
+	t.CallOnStoppedLeading(e.cfg.Callbacks.OnStoppedLeading)
 	if lost {
 		t.err = e.endLost(t)
 	} else {

@@ -59,6 +59,42 @@ func TestLeadWarnsOfAWrongPasswordOnceAMinuteUnlessItHasALogger(t *testing.T) {
 	})
 }
 
+// idleWork is a Starter that only waits for the end of its term.
+type idleWork struct{}
+
+func (idleWork) Start(ctx context.Context) error {
+	<-ctx.Done()
+	return nil
+}
+
+func TestElectorAndRunnablesWarnOfAWrongPassword(t *testing.T) {
+	for name, run := range map[string]func(context.Context, Config) error{
+		"New": func(ctx context.Context, cfg Config) error {
+			cfg.Callbacks.OnStartedLeading, cfg.Callbacks.OnStoppedLeading = func(context.Context) {}, func() {}
+			return must.Get(New(cfg)).Run(ctx)
+		},
+		"Runnable": func(ctx context.Context, cfg Config) error { return must.Get(Runnable(cfg, idleWork{})).Start(ctx) },
+		"Restartable": func(ctx context.Context, cfg Config) error {
+			return must.Get(Restartable(cfg, func() (idleWork, error) { return idleWork{}, nil })).Start(ctx)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				log := defaultlog.Record(t)
+				server, _ := bubble.Redis(t)
+				server.RequireAuth("right")
+				cfg := configWithoutLogger(t, bubble.NewLink(server).Client(t, func(o *redis.Options) { o.Password = "s3cret" }))
+				ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+				defer cancel()
+				must.Succeed(t, run(ctx, cfg))
+				log.Want(1, "Redis refuses")
+				log.Want(1, "")
+				log.Want(0, "s3cret")
+			})
+		})
+	}
+}
+
 func TestLeadIsSilentUntilRedisHasBeenAwayForALeaseDuration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := defaultlog.Record(t)

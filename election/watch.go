@@ -16,7 +16,10 @@ const maxVacantWait = time.Second
 
 // Watch returns a channel that receives the current leader of an election at once, and then every change: another term,
 // another advertised value, and the zero Leader when nobody leads. It does not take part in the election. A slow reader
-// receives the latest state only. While Redis cannot be reached, nothing is sent.
+// receives the latest state only.
+//
+// When its reads of Redis have failed for the leader's LeaseDuration, Watch sends the zero Leader. It does not for a leader with OrLease,
+// which needs no Redis to go on. Before the first successful read it sends nothing.
 //
 // Watch learns of a release and of an advertised value within milliseconds. The end of a leader that crashed is noticed when
 // the TTL that was read last is over, a minute later at most. Where releases cannot be received, Watch reads the lease every
@@ -46,10 +49,11 @@ func Watch(ctx context.Context, m *redlock.Manager, namespace, name string) <-ch
 func watch(ctx context.Context, m *redlock.Manager, keys candidate.Keys, send func(Leader)) {
 	w := candidate.Watch(m, keys, candidate.DefaultRetryPeriod)
 	defer w.Close()
+	var seen sighting
 	var last *Leader
 	_ = candidate.Follow(ctx, w, maxHeldWait, maxVacantWait, func() (candidate.Holder, error) {
 		h, err := candidate.Read(ctx, m, keys)
-		if l := leaderOf(h); err == nil && (last == nil || !l.equal(*last)) {
+		if l := leaderOf(h); seen.record(h, err) && (last == nil || !l.equal(*last)) {
 			last = &l
 			send(l)
 		}

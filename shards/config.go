@@ -88,14 +88,14 @@ type Config struct {
 	// over sooner, but also after a short hiccup. Default: 3.
 	FailureThreshold int
 
-	// StopTimeout is how long Work may take to return after its context has ended. Then Member.Check fails, so that a liveness probe
-	// ends the process. A shard is never released under running Work. Default: no limit, and Work that takes more than a LeaseDuration
-	// is logged.
+	// StopTimeout is how long Work and OnRevoked may take after Work's context has ended. Then Member.Check fails, so that a liveness
+	// probe ends the process. A shard is never released under running Work. Default: no limit, and Work that takes more than a
+	// LeaseDuration is logged.
 	StopTimeout time.Duration
 
 	// Logger gets losses, failures, and waits for members with another number of shards at level 0, every assigned shard at
 	// level 1, and events of the elections at level 2. Every line has the keys "group" and "identity". Default: only the warnings
-	// that election.Lead describes, through package slog.
+	// that election.Config.Logger describes, through package slog.
 	Logger logr.Logger
 
 	// Registerer, if set, gets the metrics of this member while Run runs. See the package comment for their names.
@@ -140,6 +140,7 @@ func (c Config) election(shard int) election.Config {
 		StopTimeout:      c.StopTimeout,
 		ReleaseOnCancel:  true,
 		QuorumFencing:    c.QuorumFencing,
+		Logger:           candidate.OwnerWarns,
 	}
 	if details := c.Logger.V(2); details.Enabled() { // An election logs every failure, and there are many elections.
 		e.Logger = details

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/ndyakov/go-redlock/election"
@@ -34,7 +35,10 @@ func (s *session) checkHealth() {
 	shard, d := s.slowestToStop()
 	stuck := d > cmp.Or(s.cfg.StopTimeout, s.cfg.LeaseDuration)
 	if stuck && !s.stuck {
-		s.logger.Error(nil, "Work has not stopped; its shard cannot move until it has, or this process ends", "shard", shard)
+		const message = "Work has not stopped; its shard cannot move until it has, or this process ends: " +
+			"let Work return when its context ends, without waiting for OnRevoked, and let OnRevoked return at once"
+		s.logger.Error(nil, message, "shard", shard)
+		s.warner.Warn(message, slog.Int("shard", shard))
 	}
 	s.stuck = stuck
 }

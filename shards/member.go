@@ -85,7 +85,7 @@ func (m *Member) Start(ctx context.Context) error { return m.Run(ctx) }
 // NeedLeaderElection returns false, because members also work on replicas that do not lead the controller-runtime manager.
 func (m *Member) NeedLeaderElection() bool { return false }
 
-// Check is a health check. It fails if Work still runs one LeaseDuration after its shard was lost, or after
+// Check is a health check. It fails if Work or OnRevoked still runs one LeaseDuration after its shard was lost, or after
 // Config.StopTimeout.
 func (m *Member) Check(r *http.Request) error {
 	var failed []error

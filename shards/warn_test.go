@@ -3,9 +3,12 @@ package shards
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/go-logr/logr"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/defaultlog"
 )
@@ -54,5 +57,34 @@ func TestMemberWithoutALoggerWarnsOfAnOutageAndOfEpochsThatWentBack(t *testing.T
 		old.link.Mend()
 		time.Sleep(4 * retryPeriod)
 		log.Want(1, "The epoch went back")
+	})
+}
+
+func TestElectionsOfAMemberWithALoggerDoNotWarn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, g := defaultlog.Record(t), newGroup(t, 4)
+		a := g.join("a", func(c *Config) { c.Logger = logr.FromSlogHandler(slog.Default().Handler()) })
+		time.Sleep(2 * retryPeriod)
+		a.link.Cut()
+		time.Sleep(3 * leaseDuration)
+		log.Want(1, "Announcement failed")
+		log.Want(0, "level=WARN")
+	})
+}
+
+func TestOnRevokedThatHangsIsReportedOnceAndFailsTheCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, g := defaultlog.Record(t), newGroup(t, 4)
+		a := g.join("a", func(c *Config) {
+			c.StopTimeout, c.OnRevoked = leaseDuration, func(int) { <-t.Context().Done() }
+		})
+		time.Sleep(2 * retryPeriod)
+		g.join("b")
+		time.Sleep(2 * leaseDuration)
+		if a.Check(nil) == nil {
+			t.Error("the check passes")
+		}
+		log.Want(1, "let OnRevoked return at once")
+		log.Want(1, "")
 	})
 }

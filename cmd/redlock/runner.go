@@ -159,6 +159,7 @@ func (r *runner) lead(ctx, leading context.Context, term *candidate.Term) (isDon
 	if ctx.Err() != nil { // A signal has arrived since the lease was acquired.
 		return false, nil
 	}
+	term.SetRemedy("let the command exit at SIGTERM, or lower --grace")
 	signals := catchSignals()
 	defer signal.Stop(signals)
 	began := boottime.Now()

@@ -88,6 +88,9 @@ The Redis user must be allowed to write the lease.`,
 				return fmt.Errorf("%s still leads after %v: its work has not ended, or its version cannot be asked to step down",
 					leader.Identity, maxWait)
 			}
+			if err == nil && next.Identity == "" { // Watch also reports nobody when it has lost Redis.
+				_, err = candidate.Read(cmd.Context(), r.Manager, candidate.KeysOf(g.namespace, args[0]))
+			}
 			if err != nil {
 				return err
 			}

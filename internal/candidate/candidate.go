@@ -62,6 +62,7 @@ type Candidate struct {
 	Logger   logr.Logger
 	Health   *health.Monitor // Health is nil without a HealthCheck.
 	Metrics  Metrics         // A driver may set Metrics before the first attempt.
+	Warner   *Warner         // Warner is nil until WarnThroughSlog is called.
 
 	// LeaseName names the Kubernetes Lease that decides the terms, if one does. It may be set before the first read.
 	LeaseName string

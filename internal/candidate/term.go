@@ -1,7 +1,6 @@
 package candidate
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -109,11 +108,7 @@ func (t *Term) SteppedDown() bool {
 // Stop tells the work that has begun to stop. The first cause counts.
 func (t *Term) Stop(cause error) {
 	isUnable := t.candidate.ability.Unhealthy().Err() != nil
-	t.work.stop(cause, isUnable, cmp.Or(t.candidate.cfg.StopTimeout, t.leaseDuration), t.logOverdue)
-}
-
-func (t *Term) logOverdue() {
-	t.candidate.Logger.Error(t.Cause(), "The work has not stopped; nobody else can lead until it has, or this process ends", "epoch", t.Epoch)
+	t.work.stop(cause, isUnable, t.timeToStop(), t.logOverdueWork)
 }
 
 // Cause returns why the work was told to stop, or nil.

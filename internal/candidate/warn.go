@@ -11,7 +11,7 @@ import (
 )
 
 // Warner tells package slog what needs a person, for a program that has given no logger. Such a program would otherwise look like a
-// follower. A nil *Warner does nothing. Only one goroutine may use a Warner.
+// follower. A nil *Warner does nothing. Only one goroutine may call its Record methods.
 type Warner struct {
 	election      slog.Attr
 	leaseDuration time.Duration
@@ -28,6 +28,16 @@ func NewWarner(given logr.Logger, election slog.Attr, leaseDuration time.Duratio
 	return &Warner{election: election, leaseDuration: leaseDuration}
 }
 
+// OwnerWarns is the logger of an election whose owner has one Warner for many elections. It means no logger, and no Warner either.
+var OwnerWarns = logr.FromSlogHandler(slog.DiscardHandler)
+
+// Warn logs the message, unless the process has logged it within the last minute.
+func (w *Warner) Warn(message string, attrs ...slog.Attr) {
+	if w != nil {
+		warning.Log(time.Minute, message, append([]slog.Attr{w.election}, attrs...)...)
+	}
+}
+
 // RecordAttempt takes the result of a request to Redis. It warns of a refusal at once, and of other errors after a LeaseDuration.
 func (w *Warner) RecordAttempt(err error) {
 	if w == nil {
@@ -39,7 +49,7 @@ func (w *Warner) RecordAttempt(err error) {
 		return
 	}
 	if message := warningFor(err, failingFor, w.leaseDuration); message != "" {
-		warning.Log(time.Minute, message, w.election, slog.String("error", Explain(err)))
+		w.Warn(message, slog.String("error", Explain(err)))
 	}
 }
 
@@ -63,14 +73,18 @@ func (w *Warner) RecordEpoch(epoch uint64) {
 		return
 	}
 	if epoch < w.lastEpoch {
-		warning.Log(time.Minute, "The epoch went back, because Redis has lost data: give Redis persistence, or set Volatile for the Manager",
-			w.election, slog.Uint64("epoch", epoch), slog.Uint64("before", w.lastEpoch))
+		w.Warn("The epoch went back, because Redis has lost data: give Redis persistence, or set Volatile for the Manager",
+			slog.Uint64("epoch", epoch), slog.Uint64("before", w.lastEpoch))
 	}
 	w.lastEpoch = epoch
 }
 
-// WarnOfDataLoss makes a candidate without a logger warn of a Redis without persistence. Call it before the first campaign.
-func (c *Candidate) WarnOfDataLoss() { leases.WarnThroughSlog(c.witness) }
+// WarnThroughSlog gives a candidate without a logger a Warner, and makes it warn of a Redis without persistence. Call it before c is used.
+func (c *Candidate) WarnThroughSlog(leaseDuration time.Duration) {
+	if c.Warner = NewWarner(c.Logger, slog.String("lease", c.Election), leaseDuration); c.Warner != nil {
+		leases.WarnThroughSlog(c.witness)
+	}
+}
 
 // WarnWithoutEpoch says once why t has no epoch, if it has none. Call it when the program asks for the epoch.
 func (t *Term) WarnWithoutEpoch() {

@@ -24,7 +24,11 @@ type work struct {
 	mu      sync.Mutex
 	told    stopState
 	overdue *time.Timer // The timer logs work that does not return.
+	remedy  string      // The timer adds this advice to its line. It may be empty.
 	endedAt time.Time   // The term has ended at this time. After a loss the work may still run.
+
+	// isInCallback says that OnStoppedLeading runs, which counts as work.
+	isInCallback bool
 }
 
 // stopState says when and how the work was told to stop.
@@ -82,15 +86,38 @@ func (w *work) hasTermEnded() bool {
 	return !w.endedAt.IsZero()
 }
 
-// lingering returns for how long the work has been running since it was told to stop, and since the end of its term. Both are zero
-// once it has returned.
-func (w *work) lingering() (sinceTold, sinceEnd time.Duration) {
-	if w.returned.Err() != nil {
-		return 0, 0
-	}
+func (w *work) setRemedy(remedy string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return since(w.told.at), since(w.endedAt)
+	w.remedy = remedy
+}
+
+func (w *work) currentRemedy() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.remedy
+}
+
+func (w *work) setInCallback(isInCallback bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.isInCallback = isInCallback
+}
+
+// lingering returns the callback that still runs, and the times since the work was told to stop and since the end of its term. All are
+// zero if no callback runs.
+func (w *work) lingering() (callback string, sinceTold, sinceEnd time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case w.returned.Err() == nil:
+		callback = "OnStartedLeading"
+	case w.isInCallback:
+		callback = "OnStoppedLeading"
+	default:
+		return "", 0, 0
+	}
+	return callback, since(w.told.at), since(w.endedAt)
 }
 
 func since(t time.Time) time.Duration {

@@ -161,6 +161,7 @@ func (s *Sidecar) observe(l election.Leader) {
 
 // lead is OnStartedLeading. It returns when the work in other containers has ended, or DoneTimeout after it was told to end.
 func (s *Sidecar) lead(ctx context.Context) {
+	candidate.From(ctx).SetRemedy("let the program send POST /done when its work has ended, or lower --done-timeout")
 	own := candidate.From(ctx).Holder()
 	t := s.board.lead(ctx, election.Leader{
 		Identity: own.HolderIdentity, Epoch: own.Epoch, Since: own.AcquireTime, Advertised: own.Advertised,

@@ -52,6 +52,28 @@ func TestStatusNamesTheLeader(t *testing.T) {
 	})
 }
 
+func TestFollowerWithoutRedisNamesNobodyAfterALease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := bubble.Redis(t)
+		start(t, server, "a")
+		time.Sleep(time.Second)
+		b := start(t, server, "b")
+		time.Sleep(time.Second)
+
+		b.link.Cut()
+		if time.Sleep(14 * time.Second); b.status().Name != "a" {
+			t.Errorf("before the end of the lease, the follower says %+v", b.status())
+		}
+		if time.Sleep(6 * time.Second); b.status() != (Status{Identity: "b", State: Following}) {
+			t.Errorf("after the end of the lease, the follower says %+v", b.status())
+		}
+		b.link.Mend()
+		if time.Sleep(5 * time.Second); b.status().Name != "a" {
+			t.Errorf("with Redis again, the follower says %+v", b.status())
+		}
+	})
+}
+
 func TestNextLeaderBeginsAfterTheWorkIsDone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := bubble.Redis(t)
