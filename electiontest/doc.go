@@ -19,7 +19,7 @@
 //   - [Redis.Cut] is an outage of Redis, which lasts until [Redis.Mend]. If it lasts until the RenewDeadline, the work ends with
 //     [election.ErrLost] too.
 //   - [Redis.LetAnotherLead] asks the leader to step down, so that its work ends with [election.ErrSteppedDown]. Your code is then a
-//     follower of [Rival].
+//     follower of [Rival], which has the highest priority and stays until it resigns.
 //
 // To run a second replica of your own code, give it the Manager of [Redis.NewManager], which Cut does not affect.
 //

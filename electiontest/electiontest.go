@@ -2,6 +2,7 @@ package electiontest
 
 import (
 	"context"
+	"math"
 	"sync"
 	"testing"
 	"time"
@@ -107,12 +108,12 @@ func (r *Redis) await(namespace, name string, suits func(election.Leader) bool) 
 }
 
 // LetAnotherLead asks the leader to step down, if there is one, and returns when Rival leads. It leads until resign is called or
-// the test ends.
+// the test ends, whatever the Priority of other candidates is.
 func (r *Redis) LetAnotherLead(namespace, name string) (resign func()) {
 	r.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	rival, err := election.New(election.Config{
-		Manager: r.other, Namespace: namespace, Name: name, Identity: Rival, ReleaseOnCancel: true,
+		Manager: r.other, Namespace: namespace, Name: name, Identity: Rival, Priority: math.MaxInt32, ReleaseOnCancel: true,
 		Callbacks: leaderelection.LeaderCallbacks{OnStartedLeading: func(context.Context) {}, OnStoppedLeading: func() {}},
 	})
 	var running sync.WaitGroup

@@ -3,6 +3,7 @@ package electiontest_test
 import (
 	"context"
 	"errors"
+	"math"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,4 +53,34 @@ func meetFaults(t *testing.T, lease time.Duration) {
 
 func TestShortLeaseDurationNeedsNoOtherSetting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { meetFaults(t, 500*time.Millisecond) })
+}
+
+func TestRivalStaysUntilItResignsWhateverThePriority(t *testing.T) {
+	for _, priority := range []int{0, 10, math.MaxInt32} {
+		synctest.Test(t, func(t *testing.T) {
+			r := electiontest.New(t)
+			cfg := election.Config{Manager: r.Manager, Name: "job", Identity: "mine", Priority: priority}
+			go func() {
+				for t.Context().Err() == nil {
+					_ = election.Lead(t.Context(), cfg, func(ctx context.Context) error { <-ctx.Done(); return nil })
+				}
+			}()
+			r.AwaitLeader("", "job")
+
+			for range 2 {
+				resign := r.LetAnotherLead("", "job")
+				rival := r.AwaitLeader("", "job")
+				time.Sleep(2 * time.Minute)
+				if l := r.AwaitLeader("", "job"); l.Identity != electiontest.Rival || l.Epoch != rival.Epoch {
+					t.Errorf("priority %d: %+v leads after %+v", priority, l, rival)
+				}
+
+				resign()
+				resigned := time.Now()
+				if l := r.AwaitLeader("", "job"); l.Identity != "mine" || time.Since(resigned) > time.Second {
+					t.Errorf("priority %d: %+v leads %v after the rival has resigned", priority, l, time.Since(resigned))
+				}
+			}
+		})
+	}
 }
