@@ -3,6 +3,7 @@
 package orlease
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -31,6 +32,32 @@ func TestBadDaysCostWhatTheyCostALease(t *testing.T) {
 			forEachPhase(t, p, func(h *history) string {
 				t.Logf("no leader for %.1fs, and with a Lease for %.1fs", h.idle().Seconds(), lease.Seconds())
 				return unless(h.idle() <= lease+margin, "that exceeds the margin")
+			})
+		})
+	}
+}
+
+// The leader shares its zone with the last node of Redis. The README has these figures.
+func TestLossOfAZoneCostsALeaseDurationWithRedlockAndTheGraceWithOneRedis(t *testing.T) {
+	const lasts = grace + 30*second
+	zoneIsLost := func(nodes int, how kind) plan {
+		node := fault{kind: how, target: everyPod, lasts: lasts, spared: nodes - 1}
+		return day(node, fault{kind: kill, target: leader, lasts: lasts}).with(func(p *plan) { p.nodes = nodes })
+	}
+	for name, row := range map[string]struct {
+		plan        plan
+		least, most time.Duration
+	}{
+		"three zones, and the lost node is silent":  {zoneIsLost(3, redisSilent), leaseDuration - retryPeriod, leaseDuration + second},
+		"three zones, and the lost node is refused": {zoneIsLost(3, redisAway), leaseDuration - retryPeriod, leaseDuration + second},
+		"control: the only Redis is in that zone":   {zoneIsLost(1, redisSilent), grace - retryPeriod, grace + 2*slowestPoll},
+	} {
+		t.Run(name, func(t *testing.T) {
+			lease := newControl(t, row.plan).medianIdle()
+			forEachPhase(t, row.plan, func(h *history) string {
+				gap := h.longestGap(0, h.strikes[0].span)
+				t.Logf("no leader for %.1fs, and with a Lease for %.1fs", gap.Seconds(), lease.Seconds())
+				return unless(gap >= row.least && gap <= row.most, fmt.Sprintf("want from %v to %v", row.least, row.most))
 			})
 		})
 	}
