@@ -22,7 +22,7 @@ func main() {
 	}
 	defer leases.Close()
 
-	cfg := election.Config{Manager: leases.Manager, Name: "hello", QuorumFencing: true}
+	cfg := election.Config{Manager: leases.Manager, Name: "hello"}
 	err = election.Lead(ctx, cfg, func(ctx context.Context) error {
 		epoch, _ := election.EpochFrom(ctx)
 		log.Printf("leading with epoch %d", epoch)

@@ -18,10 +18,10 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
-// buildReadmeProgram returns the binary of the README's program for a leader, with another address of Redis.
-func buildReadmeProgram(t *testing.T, address string) string {
+// buildReadmeProgram returns the binary of a program in examples/, with another address of Redis.
+func buildReadmeProgram(t *testing.T, example, address string) string {
 	t.Helper()
-	source, err := os.ReadFile(filepath.Join(root, "examples/leader/main.go"))
+	source, err := os.ReadFile(filepath.Join(root, "examples", example, "main.go"))
 	must.Succeed(t, err)
 	before, after, found := strings.Cut(string(source), "localhost:6379")
 	if !found {
@@ -42,7 +42,7 @@ func buildReadmeProgram(t *testing.T, address string) string {
 func TestReadmeProgramReleasesAtSIGTERMAndFailsAfterALoss(t *testing.T) {
 	const patience, lease = 30 * time.Second, "{/hello}:lease"
 	server := redistest.Start(t)
-	binary := buildReadmeProgram(t, server.Addr())
+	binary := buildReadmeProgram(t, "leader", server.Addr())
 	startLeader := func() *process.Logged {
 		p := process.StartLogged(t, "hello", exec.Command(binary))
 		wait.Within(t, patience, "the program leads", func() bool { return strings.Contains(p.Log(), "leading with epoch") })
@@ -64,5 +64,16 @@ func TestReadmeProgramReleasesAtSIGTERMAndFailsAfterALoss(t *testing.T) {
 	server.Client().Del(t.Context(), lease)
 	if !lost.ExitsWithin(patience) || lost.Err() == nil {
 		t.Error("the program does not fail after a loss")
+	}
+}
+
+func TestReadmeProgramWithResourcelockHasAnEpochAndExitsAfterALoss(t *testing.T) {
+	server := redistest.Start(t)
+	p := process.StartLogged(t, "hello", exec.Command(buildReadmeProgram(t, "resourcelock", server.Addr())))
+	wait.For(t, "the program leads", func() bool { return strings.Contains(p.Log(), "leading with epoch 1") })
+
+	server.Client().Del(t.Context(), "{/hello}:lease")
+	if !p.ExitsWithin(wait.Timeout) || p.Err() == nil || !strings.Contains(p.Log(), "stopped leading") {
+		t.Error("the program does not exit in OnStoppedLeading after a loss")
 	}
 }
