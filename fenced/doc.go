@@ -1,61 +1,54 @@
-// Package fenced makes the Kubernetes API server refuse writes of a former leader.
+// Package fenced refuses the writes of a former leader to Kubernetes objects.
 //
 // A leader that was paused or cut off may still write after another one has taken over. Optimistic concurrency does not prevent
 // this: if the former leader reads the object again before it writes, it has the newest resourceVersion. But it does not have the
-// newest epoch. A [Client] stamps each object that it writes with the epoch of its term, as an annotation, and a
-// ValidatingAdmissionPolicy refuses an epoch that is lower than that of the stored object.
+// newest epoch. A [Client] stores the epoch of its term in each object that it writes, in annotations that are called the stamp.
+//
+// Before a write, the Client learns the stamp of the stored object at one resourceVersion, and refuses a higher epoch with [ErrStale].
+// Then it sends the write on the condition that the object still has that version. If somebody has written in between, it begins
+// again. Nothing needs to be installed in the cluster.
 //
 // # Use
 //
 // With package redlockctrl, give your reconcilers the manager's FencedClient. It also writes when Redis has no address, without a fence:
 //
-//	api, err := mgr.FencedClient(fenced.Fence{}) // the zero Fence protects all objects that have an epoch
+//	api, err := mgr.FencedClient(fenced.Fence{HideStamps: true})
 //
 // Otherwise make the client with [Fence.Client]. That client never writes without an epoch, so pass it the context of the term:
 //
-//	api, err := fenced.Fence{}.Client(mgr.GetClient(), election.EpochFrom)
+//	api, err := fenced.Fence{HideStamps: true}.Client(mgr.GetClient(), election.EpochFrom)
 //	...
 //	OnStartedLeading: func(ctx context.Context) {
-//		err := api.Update(ctx, configMap) // Forbidden if a later leader has written configMap
+//		err := api.Update(ctx, configMap) // ErrStale if a later leader has written configMap
 //	}
 //
-// Install the policy once per cluster, and again after an update of the library. Call [Fence.Install], put [Fence.YAML] among your
-// manifests, or run this in your project's folder:
-//
-//	kubectl apply -k "$(go list -m -f '{{.Dir}}' github.com/ndyakov/go-redlock)/fenced"
-//
-// The policy needs Kubernetes 1.30 or later. Without it, the annotation protects nothing. The guide is
-// https://github.com/ndyakov/go-redlock/blob/main/docs/fencing.md.
+// The guide has the rights and the requests of each verb, and the effects on other controllers:
+// https://github.com/ndyakov/go-redlock/blob/main/docs/fencing.md#kubernetes-objects.
 //
 // # What is fenced
 //
-// After a write with an epoch, the object accepts no write of a Client with a lower epoch.
-//
-//   - Update, Patch and Apply include the epoch. They take one request, as without a fence. Use Apply with client.ForceOwnership:
-//     otherwise it fails with a conflict in the next term if the object was also written in another way, such as Update.
-//   - Delete, and Update, Patch and Apply of a subresource such as status, cannot include it. The Client first stamps the
-//     object, and then sends the write on the condition that the object has not changed. This takes a second request, but
-//     only once per object and term, except for Apply of a subresource. The Client needs the right to patch the object, and
-//     webhooks see the stamp as an UPDATE of annotations.
+// After a write with an epoch, the object accepts no write of a Client with a lower epoch of the same election. That covers Update,
+// every kind of Patch, Apply, Delete, DeleteAllOf, subresources such as status and scale, evictions and bindings. A write that requires
+// an outdated resourceVersion fails with a conflict, as it does without a fence.
 //
 // # What is not fenced
 //
-//   - The first write to an object in a term: a former leader can still write what its successor has not written yet.
-//   - Create of an object that a later leader has deleted, because its epoch was deleted too. If that matters, mark the
+//   - An object that the successor has not written yet. Evictions and bindings leave no stamp, and neither does a Delete without the
+//     right to patch.
+//   - Create of an object that a later leader has deleted, because its stamp was deleted too. If that matters, mark the
 //     object as done instead of deleting it, or keep the epoch in its parent.
-//   - DeleteAllOf, Create of a subresource (an eviction, a token), and JSON patches, which cannot include an epoch or a
-//     condition. The Client refuses them. Its embedded client sends them, without a fence.
-//   - Writes of other clients. The policy accepts them if they keep the annotation, as kubectl edit, label and apply do. It
-//     refuses a write that removes or lowers it, as kubectl replace and kubectl rollout undo may.
+//   - Writes of other elections or shards. Each has its own epoch in the stamp. A context without an election, such as that of a job
+//     or of election.WithEpoch, is compared with all of them.
+//   - Writes of other clients. They can also remove or lower a stamp, as kubectl replace and kubectl rollout undo do. The object is
+//     then unprotected until the leader writes it again.
+//   - The ReplicaSet of a Deployment keeps the stamp that Kubernetes copies from the Deployment, so a write does not raise it.
+//   - Reviews and requests for tokens, which change no object. The Client refuses Create of any subresource that is not named here.
 //
-// # Other tools
+// # The policy
 //
-//   - controllerutil.CreateOrUpdate reports "updated" every time if its function assigns all annotations, because it sees that those of
-//     the epoch are gone. Pass it [Client.HidingStamps].
-//   - The policy refuses a forced replace by Helm or Argo CD, which removes the epoch. Apply instead. Or delete the object and create it
-//     again, which drops its epoch.
-//   - A manifest that you export from the cluster has the epoch of that moment, and is refused once a later leader has written the
-//     object. Remove both annotations from it before you first apply it.
+// Earlier versions of this package leave the comparison to a ValidatingAdmissionPolicy. So does a Client that may neither get nor
+// patch an object, and it warns once for each kind through package slog. Only these need the policy of [Fence.Install] or [Fence.YAML]:
+// see https://github.com/ndyakov/go-redlock/blob/main/docs/fencing.md#the-admission-policy.
 //
 // # An object with a higher epoch
 //
@@ -63,11 +56,8 @@
 // Redis confirms that the leader still holds its lease, the leader steps down, and the next term has an epoch above the object's.
 // [Fence.Floor] as the FenceFloor of the election avoids that for objects that exist when a term begins.
 //
-// A second annotation, whose key ends in "-of", names the election. Epochs of different elections or shards cannot be compared,
-// and the error says so. Write an object that they share with the embedded client.
-//
 // No term is made to exceed an epoch above 2^62, so that the counter has room left, and [Fence.Floor] ignores such an epoch too. Writes
 // to its object fail until you reset it: see
 // https://github.com/ndyakov/go-redlock/blob/main/docs/fencing.md#an-object-with-a-higher-epoch. A number above 2^63-1 is no epoch,
-// because Redis cannot count that far. The policy refuses to store it, and one that is stored already can be overwritten or removed.
+// because Redis cannot count that far, and the next write replaces it.
 package fenced

@@ -23,8 +23,8 @@ func Example() {
 	var (
 		mgr    ctrl.Manager
 		leases *redlock.Manager
-		fence  fenced.Fence
 	)
+	fence := fenced.Fence{HideStamps: true}
 	api, err := fence.Client(mgr.GetClient(), election.EpochFrom)
 	if err != nil {
 		log.Fatal(err)
@@ -40,7 +40,7 @@ func Example() {
 					return
 				}
 				cm.Data = map[string]string{"state": "closed"}
-				if err := api.Update(ctx, cm); err != nil { // Forbidden if a later leader has written it
+				if err := api.Update(ctx, cm); err != nil { // ErrStale if a later leader has written it
 					log.Print(err)
 				}
 			},
@@ -57,10 +57,10 @@ func Example() {
 	}
 }
 
-// A program that sets up the cluster installs the policy. It can do so at each start.
+// While Pods with an earlier version of this package run, a program installs the policy. It can do so at each start.
 func ExampleFence_Install() {
 	var api client.Client
-	if err := (fenced.Fence{}).Install(context.Background(), api); err != nil {
+	if err := (fenced.Fence{HideStamps: true}).Install(context.Background(), api); err != nil {
 		log.Fatal(err)
 	}
 }
@@ -70,6 +70,7 @@ func ExampleFence_YAML() {
 	fence := fenced.Fence{
 		Annotation: "billing.example.com/epoch",
 		Resources:  []schema.GroupResource{{Group: "apps", Resource: "deployments"}},
+		HideStamps: true,
 	}
 	text, err := fence.YAML()
 	if err != nil {

@@ -3,6 +3,7 @@ package fenced
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,22 +17,24 @@ import (
 // DefaultAnnotation is the default of Fence.Annotation.
 const DefaultAnnotation = "redlock.ndyakov.github.io/epoch"
 
-// Fence configures the annotation with the epoch, and the objects that the API server protects. Clients and the policy need the
-// same Annotation. The zero value is ready to use.
+// Fence configures a [Client], and the policy if you need one. All clients of an election, and their policy, need the same
+// Annotation. The zero value works, but new programs should set HideStamps.
 type Fence struct {
 	// Annotation is the key of the annotation with the epoch, such as "billing.example.com/epoch". Default: DefaultAnnotation.
 	//
-	// Epochs of different elections cannot be compared. If the leaders of two elections write the same objects, each election
-	// needs its own annotation.
-	//
-	// Keep the part after the slash to 60 characters. The name of the election is stored under this key plus "-of", and Kubernetes allows
-	// 63. With a longer key, a leader does not step down for an object with a higher epoch, and to reset such an object you must delete
-	// the binding of the policy for a moment.
+	// Keep the part after the slash to 60 characters. The elections are stored under this key plus "-of" and "-by", and Kubernetes allows
+	// 63. With a longer key, the epochs of all elections are compared with each other, a leader does not step down for an object with a
+	// higher epoch, and the policy refuses rollbacks.
 	Annotation string
 
-	// Resources are the resources for which the API server compares epochs, such as {Group: "apps", Resource: "deployments"}.
-	// Default: all. For each write to them, the API server needs some microseconds to evaluate the policy.
+	// Resources are the resources for which the policy compares epochs, such as {Group: "apps", Resource: "deployments"}.
+	// Default: all. For each write to them, the API server needs some microseconds to evaluate the policy. A Client fences all resources.
 	Resources []schema.GroupResource
+
+	// HideStamps leaves the annotations of the fence out of every object that the client hands back. Code that copies or compares
+	// annotations then works as with the plain client. Write these objects only with a fenced client: an Update of another client
+	// would remove their stamps. Default: false, for programs that read their stamps with EpochOf.
+	HideStamps bool
 }
 
 func (f Fence) annotation() string {
@@ -57,7 +60,8 @@ func (f Fence) check() error {
 	return nil
 }
 
-// EpochOf returns the epoch of obj, or 0 if it has none. It returns an error if the annotation is not an epoch.
+// EpochOf returns the highest epoch that has written obj, or 0 if it has none. It returns an error if the annotation is not an epoch.
+// An object from a client that hides stamps has none.
 func (f Fence) EpochOf(obj client.Object) (uint64, error) {
 	s := obj.GetAnnotations()[f.annotation()]
 	if s == "" {
@@ -76,6 +80,7 @@ func (f Fence) EpochOf(obj client.Object) (uint64, error) {
 // The function is called before the candidate leads. Pass a reader without a cache, such as a manager's GetAPIReader: a cache may be
 // outdated or not started. For many objects a metav1.PartialObjectMetadataList is the cheapest list.
 func (f Fence) Floor(api client.Reader, list client.ObjectList, opts ...client.ListOption) func(context.Context) (uint64, error) {
+	opts = append(slices.Clip(opts), showStamps{})
 	return func(ctx context.Context) (highest uint64, err error) {
 		all := list.DeepCopyObject().(client.ObjectList)
 		if err := api.List(ctx, all, opts...); err != nil {

@@ -2,7 +2,6 @@ package fenced
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"math"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
@@ -41,57 +39,6 @@ func TestEpochOfReadsAnyUint64AndNothingElse(t *testing.T) {
 	}
 }
 
-func TestClientRefusesAnObjectWithAHigherEpoch(t *testing.T) {
-	c := &Client{epoch: func(context.Context) (uint64, bool) { return 5, true }}
-	for annotation, want := range map[string]error{"": nil, "4": nil, "5": nil, "6": ErrStale, "9223372036854775807": ErrStale, "9999999999999999999": nil} {
-		if epoch, err := c.epochFor(t.Context(), configMap(annotation)); epoch != 5 || !errors.Is(err, want) {
-			t.Errorf("over epoch %q: %d, %v, want %v", annotation, epoch, err, want)
-		}
-	}
-	if _, err := c.epochFor(t.Context(), configMap("x")); err == nil {
-		t.Error("an object whose annotation is not an epoch may be written")
-	}
-	c.epoch = func(context.Context) (uint64, bool) { return 0, true }
-	if _, err := c.epochFor(t.Context(), configMap("")); !errors.Is(err, ErrNotLeading) {
-		t.Errorf("without an epoch: %v", err)
-	}
-}
-
-func TestStampedPatchKeepsWhatThePatchSets(t *testing.T) {
-	before := configMap("5")
-	after := before.DeepCopy()
-	after.Data = map[string]string{"a": "b"}
-	stamp := func(p client.Patch) (string, error) {
-		fields, err := fieldsOf(p, after)
-		if err != nil {
-			return "", err
-		}
-		stamped, err := withMetadata(p.Type(), fields, "5", "annotations", "example.com/epoch")
-		if err != nil {
-			return "", err
-		}
-		data, err := stamped.Data(after)
-		return string(data), err
-	}
-	for want, patch := range map[string]client.Patch{
-		`{"data":{"a":"b"},"metadata":{"annotations":{"example.com/epoch":"5"}}}`:              client.MergeFrom(before),
-		`{"metadata":{"annotations":{"example.com/epoch":"5"}},"spec":{"n":9007199254740993}}`: client.RawPatch(types.MergePatchType, []byte(`{"spec":{"n":9007199254740993}}`)),
-	} {
-		if got, err := stamp(patch); got != want || err != nil {
-			t.Errorf("the patch is %s (%v), want %s", got, err, want)
-		}
-	}
-	for _, p := range []client.Patch{
-		client.RawPatch(types.JSONPatchType, []byte(`[]`)),
-		client.RawPatch(types.MergePatchType, []byte(`[]`)),
-		client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"annotations":null}}`)),
-	} {
-		if data, err := stamp(p); err == nil {
-			t.Errorf("a %s was stamped: %s", p.Type(), data)
-		}
-	}
-}
-
 // A patch that removes all annotations sets them to null, where no epoch fits in.
 func TestPatchCanRemoveAllOtherAnnotations(t *testing.T) {
 	plain, stamped := configMap(""), configMap("4")
@@ -113,7 +60,7 @@ func TestPatchCanRemoveAllOtherAnnotations(t *testing.T) {
 		obj := c.stored.DeepCopy()
 		obj.Annotations = nil
 		err = api.Patch(t.Context(), obj, c.patch)
-		if want := map[string]string{DefaultAnnotation: "5"}; err != nil || !maps.Equal(obj.Annotations, want) {
+		if want := stampOf("5", "", `{"":"5"}`); err != nil || !maps.Equal(obj.Annotations, want) {
 			t.Errorf("%s: the annotations are %v (%v), want %v", name, obj.Annotations, err, want)
 		}
 	}

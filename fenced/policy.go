@@ -99,7 +99,7 @@ func (f Fence) Install(ctx context.Context, c client.Client) error {
 		if err != nil {
 			return err
 		}
-		err = c.Apply(ctx, client.ApplyConfigurationFromUnstructured(obj), client.FieldOwner("go-redlock"), client.ForceOwnership)
+		err = c.Apply(ctx, client.ApplyConfigurationFromUnstructured(obj), fieldOwner, client.ForceOwnership)
 		if err != nil {
 			return fmt.Errorf("installing %s %s: %w", obj.GetKind(), obj.GetName(), err)
 		}

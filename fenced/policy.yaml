@@ -1,14 +1,9 @@
-# Refuses writes of a former leader: their epoch is lower than that of the stored object.
-# The package fenced stamps objects with epochs. Its documentation says what is fenced.
+# Refuses the late writes of a former leader that does not compare epochs itself: one that runs an earlier version of package fenced,
+# or one that may neither get nor patch an object. Other clients need no policy. The documentation of the package says more.
 #
-# UPDATE, including PATCH and apply: refused if it lowers or removes the epoch, or if the epoch is not a number.
-#        This applies to all users. kubectl edit, label and apply keep the annotation, and are accepted. kubectl replace may
-#        remove it, and kubectl rollout undo restores that of the old revision: such writes are refused.
-# CREATE: the epoch, if there is one, must be a number.
-# Objects without the annotation are not affected.
-#
-# To reset an object whose epoch is 57, remove the epoch and name it in one write:
-#   kubectl annotate --overwrite KIND NAME redlock.ndyakov.github.io/epoch- redlock.ndyakov.github.io/epoch-of=reset-57
+# UPDATE, including PATCH and apply: refused if it lowers the epoch, unless the annotation that ends in "-by" records the lower epoch.
+#        Those leaders never write such a record, while a copy, a rollback or a restore brings one along. Anybody may remove the epoch.
+# CREATE and UPDATE: the epoch, if there is one, must be a number.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -37,17 +32,18 @@ spec:
       expression: >-
         variables.stored.matches('^[1-9][0-9]{0,18}$') &&
         (size(variables.stored) < 19 || variables.stored <= '9223372036854775807')
+    - name: election
+      expression: object.?metadata.?annotations[?'redlock.ndyakov.github.io/epoch-of'].orValue('')
+    - name: recorded
+      expression: >-
+        object.?metadata.?annotations[?'redlock.ndyakov.github.io/epoch-by'].orValue('').contains(
+        '"' + variables.election + '":"' + variables.epoch + '"')
   validations:
-    - expression: >-
-        variables.epoch != '' || !variables.comparable ||
-        object.?metadata.?annotations[?'redlock.ndyakov.github.io/epoch-of'].orValue('') == 'reset-' + variables.stored
-      reason: Forbidden
-      message: the annotation redlock.ndyakov.github.io/epoch must not be removed
     - expression: variables.epoch == '' || variables.valid
       reason: Forbidden
       message: the annotation redlock.ndyakov.github.io/epoch is not an epoch # if its value does not fit into a message
       messageExpression: "'the annotation redlock.ndyakov.github.io/epoch is ' + variables.epoch + ': not an epoch'"
-    - expression: "!variables.valid || !variables.comparable || uint(variables.epoch) >= uint(variables.stored)"
+    - expression: "!variables.valid || !variables.comparable || uint(variables.epoch) >= uint(variables.stored) || variables.recorded"
       reason: Forbidden
       messageExpression: "'epoch ' + variables.epoch + ' is stale: epoch ' + variables.stored + ' has written'"
 ---

@@ -1,112 +1,147 @@
 package fenced
 
 import (
-	"context"
+	"cmp"
 	"encoding/json"
-	"fmt"
 	"maps"
-	"math"
+	"slices"
 	"strconv"
 	"strings"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-
-	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 const (
-	// maxEpoch is the highest number that Redis can count to. Anything above is no epoch, and may be overwritten.
-	maxEpoch = math.MaxInt64
+	// maxRecords bounds the elections that a stamp records, because Kubernetes limits the size of annotations.
+	maxRecords = 256
 
-	// maxFloor is the highest epoch that an object can make an election exceed, so that the counter has room left.
-	maxFloor = 1 << 62
+	// inherited ends the record of an epoch that a client wrote without a record, as those before stored format 15 do. The policy takes
+	// a lower epoch with an exact record for a rollback. Without this mark, it would let that client's late writes pass too.
+	inherited = "*"
+
+	// replicaSetMark is on each ReplicaSet of a Deployment. The Deployment controller copies the stamp of the Deployment to such a
+	// ReplicaSet, and would undo every other stamp.
+	replicaSetMark = "deployment.kubernetes.io/desired-replicas"
 )
 
-// electionAnnotation names the election to which the epoch of an object belongs.
-func (f Fence) electionAnnotation() string { return f.annotation() + "-of" }
-
-// termOf returns the term that has this epoch, or an empty Term if it is unknown or cannot be stamped.
-func (c *Client) termOf(ctx context.Context, epoch uint64) *candidate.Term {
-	if t := candidate.From(ctx); t.Epoch == epoch && len(validation.IsQualifiedName(c.fence.electionAnnotation())) == 0 {
-		return t
-	}
-	return new(candidate.Term)
+// stamp says which terms have written an object. docs/design/formats.md#on-kubernetes-objects has its stored form.
+type stamp struct {
+	epoch    uint64            // This is the highest epoch of all elections, so that it never falls and every policy accepts it.
+	election string            // The highest epoch belongs to this election. An unknown election is "".
+	records  map[string]string // Each election that has written has its last epoch here.
 }
 
-// stamps returns the annotations for a write.
-func (c *Client) stamps(ctx context.Context, epoch uint64) map[string]string {
-	stamps := map[string]string{c.fence.annotation(): strconv.FormatUint(epoch, 10)}
-	if name := c.termOf(ctx, epoch).Election; name != "" {
-		stamps[c.fence.electionAnnotation()] = name
-	}
-	return stamps
-}
-
-func (c *Client) stamp(ctx context.Context, obj metav1.Object, epoch uint64) {
-	annotations := make(map[string]string)
-	maps.Copy(annotations, obj.GetAnnotations())
-	maps.Copy(annotations, c.stamps(ctx, epoch))
-	obj.SetAnnotations(annotations)
-}
-
-// withStamps adds the stamps to fields, and returns them as a patch.
-func (c *Client) withStamps(ctx context.Context, kind types.PatchType, fields map[string]any, epoch uint64) (client.Patch, error) {
-	for key, value := range c.stamps(ctx, epoch) {
-		if err := unstructured.SetNestedField(fields, value, "metadata", "annotations", key); err != nil {
-			return nil, err
+// lastEpoch returns the epoch that a term of this election must reach to write. An unknown election may be any election.
+func (s stamp) lastEpoch(election string) (last uint64) {
+	for name, record := range s.records {
+		if name == election || name == "" || election == "" {
+			last = max(last, recordedEpoch(record))
 		}
 	}
-	data, err := json.Marshal(fields)
-	return client.RawPatch(kind, data), err
+	return last
 }
 
-// epochFor returns the epoch of the current term, or ErrStale if obj has a higher one: the API server would refuse the write.
-func (c *Client) epochFor(ctx context.Context, obj client.Object) (uint64, error) {
-	epoch, err := c.Epoch(ctx)
+// after returns the stamp after a write of t.
+func (s stamp) after(t term) stamp {
+	records := map[string]string{}
+	maps.Copy(records, s.records)
+	records[t.election] = strconv.FormatUint(t.epoch, 10)
+	if len(records) > maxRecords {
+		others := slices.DeleteFunc(slices.Sorted(maps.Keys(records)), func(name string) bool { return name == t.election })
+		delete(records, slices.MinFunc(others, func(a, b string) int {
+			return cmp.Compare(recordedEpoch(records[a]), recordedEpoch(records[b]))
+		}))
+	}
+	if t.epoch > s.epoch {
+		return stamp{t.epoch, t.election, records}
+	}
+	return stamp{s.epoch, s.election, records}
+}
+
+func recordedEpoch(record string) uint64 { return parseEpoch(strings.TrimSuffix(record, inherited)) }
+
+// parseEpoch returns 0 for a text that is no epoch, so such a text can be overwritten. Redis counts to 2^63-1.
+func parseEpoch(text string) uint64 {
+	epoch, err := strconv.ParseUint(text, 10, 63)
 	if err != nil {
-		return 0, err
+		return 0
 	}
-	stored, err := c.fence.EpochOf(obj)
-	if err == nil && stored > epoch && stored <= maxEpoch {
-		err = fmt.Errorf("%s has epoch %d, and this term has %d: %w%s", client.ObjectKeyFromObject(obj), stored, epoch, ErrStale, c.resolve(ctx, obj, epoch))
-	}
-	return epoch, err
+	return epoch
 }
 
-// explainRefusal does for a write that the policy has refused what epochFor does before one.
-func (c *Client) explainRefusal(ctx context.Context, obj client.Object, epoch uint64, err error) error {
-	if !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), " is stale: ") || c.termOf(ctx, epoch).Lease == nil {
-		return err
-	}
-	stored := obj.DeepCopyObject().(client.Object)
-	stored.SetAnnotations(nil)
-	if c.Client.Patch(ctx, stored, client.RawPatch(types.MergePatchType, []byte("{}")), client.DryRunAll) != nil { // a Get may read a cache
-		return err
-	}
-	return fmt.Errorf("%w%s", err, c.resolve(ctx, stored, epoch))
+// keys are the annotations for the three fields of a stamp.
+type keys struct {
+	epoch, election, records string
+	hasElections             bool // It is false if Fence.Annotation is too long for a suffix. Then a stamp has only the epoch.
 }
 
-// resolve finds out why obj has a higher epoch, and returns the end of an error's text. If this term still has its lease, no later
-// leader can have written obj, so it comes from a backup or from before a loss of data. Then the term makes way for a higher one.
-func (c *Client) resolve(ctx context.Context, obj client.Object, epoch uint64) string {
-	t, of := c.termOf(ctx, epoch), obj.GetAnnotations()[c.fence.electionAnnotation()]
-	switch stored, _ := c.fence.EpochOf(obj); {
-	case t.Lease == nil || stored <= epoch:
-		return ""
-	case stored > maxFloor:
-		return "; no election counts that far: reset the epoch of the object"
-	case strings.Contains(of, "/") && of != t.Election: // two elections would end each other's terms for ever
-		return fmt.Sprintf("; that is an epoch of the election %q, and cannot be compared with one of %q: write an object that shards or "+
-			"elections share with the plain client; if it has moved here, set a FenceFloor and restart, or reset its epoch", of, t.Election)
-	default:
-		if err := t.Lease.Supersede(ctx, stored); err != nil {
-			return "; " + err.Error()
+func (f Fence) keys() keys {
+	k := keys{epoch: f.annotation(), election: f.annotation() + "-of", records: f.annotation() + "-by"}
+	k.hasElections = len(validation.IsQualifiedName(k.election)) == 0
+	return k
+}
+
+// judge decides whether t may write an object that has the stored annotations. It returns the stamp that the write must leave, or
+// else the epoch of the later term that has written.
+func (k keys) judge(stored map[string]string, t term) (next map[string]string, later uint64) {
+	s := k.parse(stored)
+	if last := s.lastEpoch(t.election); last > t.epoch {
+		return nil, last
+	}
+	if stored[replicaSetMark] != "" {
+		return k.pick(stored), 0
+	}
+	return k.format(s.after(t)), 0
+}
+
+func (k keys) parse(annotations map[string]string) stamp {
+	s := stamp{epoch: parseEpoch(annotations[k.epoch])}
+	if s.epoch == 0 { // An object without an epoch has been reset, whatever the other annotations say.
+		return s
+	}
+	if name := annotations[k.election]; strings.Contains(name, "/") { // A reset may have left "reset-57" here.
+		s.election = name
+	}
+	if err := json.Unmarshal([]byte(annotations[k.records]), &s.records); err != nil || s.records == nil {
+		s.records = map[string]string{}
+	}
+	if s.epoch > recordedEpoch(s.records[s.election]) {
+		s.records[s.election] = strconv.FormatUint(s.epoch, 10) + inherited
+	}
+	return s
+}
+
+func (k keys) format(s stamp) map[string]string {
+	annotations := map[string]string{k.epoch: strconv.FormatUint(s.epoch, 10)}
+	if k.hasElections {
+		annotations[k.election] = s.election
+		annotations[k.records] = string(encode(s.records))
+	}
+	return annotations
+}
+
+// pick returns the annotations that belong to the stamp.
+func (k keys) pick(annotations map[string]string) map[string]string {
+	picked := map[string]string{}
+	for _, key := range []string{k.epoch, k.election, k.records} {
+		if value, ok := annotations[key]; ok {
+			picked[key] = value
 		}
-		return "; this leader still holds its lease, so it steps down, and the next term has a higher epoch"
 	}
+	return picked
+}
+
+// set replaces the stamp of obj, and nil removes it. The former map of annotations stays as it is, because a cache may own it.
+func (k keys) set(obj metav1.Object, stamp map[string]string) {
+	annotations := map[string]string{}
+	maps.Copy(annotations, obj.GetAnnotations())
+	for key := range k.pick(annotations) {
+		delete(annotations, key)
+	}
+	maps.Copy(annotations, stamp)
+	if len(annotations) == 0 {
+		annotations = nil
+	}
+	obj.SetAnnotations(annotations)
 }

@@ -1,108 +1,128 @@
 package fenced
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"fmt"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
 // Status returns SubResource("status").
 func (c *Client) Status() client.SubResourceWriter { return c.SubResource("status") }
 
-// SubResource returns a client for a subresource. Its writes are fenced by the epoch of the whole object, because the
-// API server ignores annotations in the status of most resources.
+// SubResource returns a client for a subresource. Its writes stamp the whole object first, because the API server ignores annotations
+// in most subresources. So they need the right to patch the object.
 func (c *Client) SubResource(name string) client.SubResourceClient {
-	return &subResource{c.Client.SubResource(name), c}
+	return &subResource{c.Client.SubResource(name), c, name}
 }
 
+// subResource repeats the stamp in each request, because some kinds store annotations together with their status.
 type subResource struct {
 	client.SubResourceClient
-	of *Client
+	of   *Client
+	name string
 }
 
-// Create returns an error: creating an eviction or a token does not change an object that could have an epoch.
-func (s *subResource) Create(context.Context, client.Object, client.Object, ...client.SubResourceCreateOption) error {
-	return errors.New("Create of a subresource cannot be fenced: call the embedded client, without a fence")
+// Get reads the subresource.
+func (s *subResource) Get(ctx context.Context, obj, into client.Object, opts ...client.SubResourceGetOption) error {
+	if err := s.SubResourceClient.Get(ctx, obj, into, opts...); err != nil {
+		return err
+	}
+	s.of.receive(into)
+	return nil
 }
 
-// Update updates the subresource if nobody has written the object since it was read or stamped.
-func (s *subResource) Update(ctx context.Context, obj client.Object, opts ...client.SubResourceUpdateOption) error {
-	var o client.SubResourceUpdateOptions
-	o.ApplyOptions(opts)
-	body := obj
-	if o.SubResourceBody != nil {
-		body = o.SubResourceBody
+// Create fences an eviction and a binding, and leaves no stamp. A request for a token changes no object, and is sent as it is.
+func (s *subResource) Create(ctx context.Context, obj, body client.Object, opts ...client.SubResourceCreateOption) error {
+	var versionField []string
+	switch s.name {
+	case "token":
+		return s.SubResourceClient.Create(ctx, obj, body, opts...)
+	case "eviction":
+		versionField = []string{"deleteOptions", "preconditions", "resourceVersion"}
+	case "binding":
+		versionField = []string{"metadata", "resourceVersion"}
+	default:
+		return fmt.Errorf("fenced: Create of the subresource %q cannot be fenced: call the embedded client, without a fence", s.name)
 	}
-	version := body.GetResourceVersion()
-	err := s.of.writeConditional(ctx, obj, version, o.DryRun, func(epoch uint64, stamped string) error {
-		body.SetResourceVersion(stamped)
-		s.of.stamp(ctx, body, epoch) // for some resources, annotations are stored together with the status
-		return s.SubResourceClient.Update(ctx, obj, opts...)
-	})
-	if err != nil && version == "" {
-		body.SetResourceVersion("") // the next attempt accepts any stored version too
-	}
-	return err
-}
-
-// Patch patches the subresource. It returns an error for a JSON patch.
-func (s *subResource) Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.SubResourcePatchOption) error {
-	var o client.SubResourcePatchOptions
-	o.ApplyOptions(opts)
-	body := obj
-	if o.SubResourceBody != nil {
-		body = o.SubResourceBody
-	}
-	if o.SubResourceBody == nil && patch.Type() != types.ApplyPatchType { // the patch must not remove the stamps
-		epoch, err := s.of.Epoch(ctx)
-		if err != nil {
-			return err
-		}
-		body = obj.DeepCopyObject().(client.Object)
-		s.of.stamp(ctx, body, epoch)
-	}
-	fields, err := fieldsOf(patch, body)
+	fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(body.DeepCopyObject())
 	if err != nil {
 		return err
 	}
-	return s.of.writeConditional(ctx, obj, versionOf(fields), o.DryRun, func(_ uint64, stamped string) error {
-		conditional, err := withMetadata(patch.Type(), fields, stamped, "resourceVersion")
-		if err != nil {
+	// An eviction with an outdated version would use up the disruption budget before it fails, so the Pod is always read.
+	w := write{obj: obj, needsRead: true}
+	w.version, _, _ = unstructured.NestedString(fields, versionField...)
+	w.send = func(at condition) error {
+		if err := unstructured.SetNestedField(fields, at.version, versionField...); err != nil {
 			return err
 		}
-		return s.SubResourceClient.Patch(ctx, obj, conditional, opts...)
-	})
+		conditional := body.DeepCopyObject().(client.Object)
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields, conditional); err != nil {
+			return err
+		}
+		return s.SubResourceClient.Create(ctx, obj, conditional, opts...)
+	}
+	return s.of.writeConditional(ctx, w)
+}
+
+// Update updates the subresource.
+func (s *subResource) Update(ctx context.Context, obj client.Object, opts ...client.SubResourceUpdateOption) error {
+	o := new(client.SubResourceUpdateOptions).ApplyOptions(opts)
+	body := cmp.Or(o.SubResourceBody, obj)
+	w := write{obj: obj, version: body.GetResourceVersion(), dryRun: o.DryRun, stamping: patchFirst}
+	w.send = func(at condition) error {
+		return s.of.sendObject(body, at, func() error { return s.SubResourceClient.Update(ctx, obj, opts...) })
+	}
+	return s.of.writeConditional(ctx, w)
+}
+
+// Patch patches the subresource.
+func (s *subResource) Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.SubResourcePatchOption) error {
+	o := new(client.SubResourcePatchOptions).ApplyOptions(opts)
+	body := cmp.Or(o.SubResourceBody, obj)
+	parsed, err := parsePatch(patch, body)
+	if err != nil {
+		return err
+	}
+	w := parsed.describe()
+	w.obj, w.dryRun = obj, o.AsPatchOptions().DryRun
+	w.stamping, w.hasEpoch = patchFirst, false
+	w.send = func(at condition) error {
+		if err := s.SubResourceClient.Patch(ctx, obj, parsed.with(at), opts...); err != nil {
+			return err
+		}
+		s.of.receiveReply(body, at)
+		return nil
+	}
+	return s.of.writeConditional(ctx, w)
 }
 
 // Apply applies obj to the subresource.
 func (s *subResource) Apply(ctx context.Context, obj runtime.ApplyConfiguration, opts ...client.SubResourceApplyOption) error {
-	var o client.SubResourceApplyOptions
-	o.ApplyOpts(opts)
-	object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(obj)
+	o := new(client.SubResourceApplyOptions).ApplyOpts(opts)
+	given, err := metadataOf(obj)
 	if err != nil {
 		return err
 	}
-	body := object
-	if o.SubResourceBody != nil {
-		if body, err = runtime.DefaultUnstructuredConverter.ToUnstructured(o.SubResourceBody); err != nil {
+	fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(cmp.Or(o.SubResourceBody, obj))
+	if err != nil {
+		return err
+	}
+	body := &unstructured.Unstructured{Object: fields}
+	w := write{obj: given, version: body.GetResourceVersion(), dryRun: o.DryRun, stamping: patchFirst}
+	w.send = func(at condition) error {
+		conditional := body.DeepCopy()
+		s.of.keys.set(conditional, at.stamp)
+		conditional.SetResourceVersion(at.version)
+		o.SubResourceBody = client.ApplyConfigurationFromUnstructured(conditional)
+		if err := s.SubResourceClient.Apply(ctx, obj, o); err != nil {
 			return err
 		}
+		return editMetadata(obj, func(reply *metav1.PartialObjectMetadata) { s.of.hide(reply) })
 	}
-	target := &unstructured.Unstructured{Object: object}
-	return s.of.writeConditional(ctx, target, versionOf(body), o.DryRun, func(_ uint64, stamped string) error {
-		conditional := &unstructured.Unstructured{Object: runtime.DeepCopyJSON(body)}
-		conditional.SetResourceVersion(stamped)
-		o.SubResourceBody = client.ApplyConfigurationFromUnstructured(conditional)
-		return s.SubResourceClient.Apply(ctx, obj, &o)
-	})
-}
-
-// versionOf returns the resourceVersion in the fields of an object or a patch, "" if there is none.
-func versionOf(fields map[string]any) string {
-	version, _, _ := unstructured.NestedString(fields, "metadata", "resourceVersion")
-	return version
+	return s.of.writeConditional(ctx, w)
 }

@@ -14,15 +14,15 @@ core_tests() {
 
 # The tests mostly wait, so many can run at the same time.
 flags=(-tags "$suite" -race -parallel 6)
-servers=()
+# The controller manager runs Deployments for envtest, and makes the endpoints of Services for kind.
+servers=(kube-controller-manager)
 case $suite/${PART:-} in
 envtest/) ;;
 envtest/core) flags+=(-run "$(core_tests)") ;;
 envtest/rest) flags+=(-skip "$(core_tests)") ;;
 # The race detector would slow the 130 processes whose times are judged. TestBadDays is for `make bad-days`.
-baddays/) flags=(-tags envtest -skip '^TestBadDays$') ;;
-# The controller manager makes the endpoints of Services.
-kind/) servers=(kube-controller-manager) ;;
+baddays/) flags=(-tags envtest -skip '^TestBadDays$') servers=() ;;
+kind/) ;;
 *) echo "SUITE is $suite, and PART is ${PART:-empty}: want envtest, perhaps with core or rest, or baddays, or kind" >&2; exit 1 ;;
 esac
 

@@ -46,10 +46,9 @@
 // the write can refuse an epoch that is lower than one that it has seen. That is called fencing. You need it where the next Reconcile
 // would not repair a late write.
 //
-// For Kubernetes objects, install the admission policy of package [fenced] once per cluster, and give your reconcilers the client of
-// [Manager.FencedClient]:
+// For Kubernetes objects, give your reconcilers the client of [Manager.FencedClient]:
 //
-//	api, err := mgr.FencedClient(fenced.Fence{}) // was: mgr.GetClient()
+//	api, err := mgr.FencedClient(fenced.Fence{HideStamps: true}) // was: mgr.GetClient()
 //	if err != nil {
 //		log.Fatal(err)
 //	}

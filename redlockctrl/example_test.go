@@ -53,8 +53,7 @@ func Example() {
 	}
 }
 
-// This reconciler's writes carry the epoch of its term. With the admission policy of package fenced in the cluster, the API server
-// refuses them once a later leader has written the object.
+// This reconciler's writes carry the epoch of its term. They are refused once a later leader has written the object.
 func ExampleManager_FencedClient() {
 	leader := redlockctrl.Config{OrLease: true} // without flags, REDLOCK_REDIS gives the address
 	mgr, err := leader.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{
@@ -63,7 +62,7 @@ func ExampleManager_FencedClient() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	api, err := mgr.FencedClient(fenced.Fence{}) // was: mgr.GetClient()
+	api, err := mgr.FencedClient(fenced.Fence{HideStamps: true}) // was: mgr.GetClient()
 	if err != nil {
 		log.Fatal(err)
 	}

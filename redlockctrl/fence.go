@@ -8,9 +8,9 @@ import (
 )
 
 // FencedClient returns a client for your reconcilers, to use instead of that of GetClient. It is a [*fenced.Client], which stamps every
-// write with the epoch of the term, so that the API server can refuse the writes of a former leader. That needs the admission policy
-// of package [fenced] in the cluster. Pass the context of Reconcile to each call. The client refuses to write on a follower, so give
-// webhooks the client of GetClient.
+// write with the epoch of the term, and refuses to write an object that a later leader has written. Set [fenced.Fence.HideStamps] unless
+// you read the stamps. Pass the context of Reconcile to each call. The client refuses to write on a follower, so give webhooks the
+// client of GetClient.
 //
 // Without an address of Redis there are no epochs. FencedClient then returns the client of GetClient, and the log says so once.
 func (m *Manager) FencedClient(fence fenced.Fence) (client.Client, error) {

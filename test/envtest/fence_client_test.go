@@ -95,16 +95,6 @@ func TestFencedClient(t *testing.T) {
 	checkEpoch(t, api, cm, "5")
 
 	leader := during(t, api, 6)
-	for name, err := range map[string]error{
-		"DeleteAllOf":   leader.DeleteAllOf(ctx, &corev1.ConfigMap{}, client.InNamespace(namespace)),
-		"status Create": leader.SubResource("status").Create(ctx, cm, cm),
-		"JSON patch":    leader.Patch(ctx, cm, client.RawPatch(types.JSONPatchType, []byte("[]"))),
-	} {
-		if err == nil {
-			t.Errorf("%s was sent without a fence", name)
-		}
-	}
-	checkEpoch(t, api, cm, "5")
 	must.Succeed(t, leader.Delete(ctx, cm))
 	if err := api.Get(ctx, client.ObjectKeyFromObject(cm), cm); !apierrors.IsNotFound(err) {
 		t.Errorf("after Delete: %v", err)
@@ -153,7 +143,6 @@ func TestFencedClientOfAStaleLeader(t *testing.T) {
 		t.Errorf("the refused object has %v", fresh.Annotations)
 	}
 
-	// A deletion has no epoch, but the stamp before it does.
 	checkRefused(t, old.Delete(ctx, read.DeepCopy()), stale) // read in its own term: it has epoch 1
 	checkRefused(t, old.Delete(ctx, blind), stale)
 	checkEpoch(t, api, cm, "2")

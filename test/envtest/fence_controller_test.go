@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -69,23 +68,27 @@ func TestLeaderGetsATermAboveARestoredObject(t *testing.T) {
 	})
 }
 
-func TestEpochOfAnotherShardIsExplainedAndCanBeReset(t *testing.T) {
+// The shard of a parent creates a child, which another shard with a lower epoch reconciles.
+func TestShardsShareAnObjectAndEachFencesItsOwnLeaders(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, 1, short)
 	installFence(t, w.api, w.namespace)
-	cm := fencedObject(w.namespace, "shared", "")
-	update := func(ctx context.Context, c *fenced.Client) error { return c.Update(ctx, cm) }
-	checkRefused(t, errors.Join(w.api.Create(t.Context(), cm), w.inTerm("group/0", update), w.inTerm("group/0", update)), "")
-	err := w.inTerm("group/1", awaitingStepDown(update, time.Second))
-	if !errors.Is(err, fenced.ErrStale) || errors.Is(err, election.ErrSteppedDown) || !strings.Contains(err.Error(), `group/0", and cannot be compared`) {
-		t.Error(err)
+	child := verb{subject: aDeployment}.object(w.namespace, "child")
+	var former []context.Context
+	for _, shard := range []string{"group/0", "group/0", "group/0", "group/1", "group/1", "group/0"} {
+		checkRefused(t, w.inTerm(shard, func(ctx context.Context, c *fenced.Client) error {
+			former = append(former, context.WithoutCancel(ctx))
+			if len(former) == 1 {
+				return c.Create(ctx, child)
+			}
+			return updateStatus()(ctx, &writing{c, child, int32(len(former))})
+		}), "")
 	}
-	cm.Annotations = map[string]string{fenced.DefaultAnnotation + "-of": "reset-1"}
-	checkRefused(t, w.api.Update(t.Context(), cm), "must not be removed")
-	cm.Annotations[fenced.DefaultAnnotation+"-of"] = "reset-2"
-	checkRefused(t, w.api.Update(t.Context(), cm), "")
-	checkRefused(t, w.inTerm("group/2", update), "")
-	checkEpoch(t, w.api, cm, "1")
+	for i, isLast := range []bool{false, false, false, false, true, true} {
+		if err := fencing(withPolicy, w.api).Update(former[i], child); isLast && err != nil || !isLast && !isStale(err) {
+			t.Errorf("a late write of the term at index %d: %v", i, err)
+		}
+	}
 }
 
 func TestFencedClientDoesWhatThePlainOneDoes(t *testing.T) {

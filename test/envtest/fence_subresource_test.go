@@ -9,9 +9,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv1 "k8s.io/api/autoscaling/v1"
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	appsv1apply "k8s.io/client-go/applyconfigurations/apps/v1"
@@ -55,7 +53,7 @@ func newWidget(t *testing.T, api client.Client, namespace string) client.Object 
 			t.Fatal(err)
 		}
 	}
-	w := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "redlock.example/v1", "kind": "Widget"}}
+	w := aWidget()
 	w.SetNamespace(namespace)
 	w.SetName("w")
 	wait.For(t, "a Widget is made", func() bool { return api.Create(t.Context(), w) == nil })
@@ -64,17 +62,9 @@ func newWidget(t *testing.T, api client.Client, namespace string) client.Object 
 
 func newDeployment(t *testing.T, api client.Client, namespace string) client.Object {
 	t.Helper()
-	labels := map[string]string{"app": "d"}
-	d := &appsv1.Deployment{
-		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "d"},
-		Spec: appsv1.DeploymentSpec{
-			Selector: &metav1.LabelSelector{MatchLabels: labels},
-			Template: corev1.PodTemplateSpec{
-				ObjectMeta: metav1.ObjectMeta{Labels: labels},
-				Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: "i"}}},
-			},
-		},
-	}
+	d := aDeployment()
+	d.SetNamespace(namespace)
+	d.SetName("d")
 	if err := api.Create(t.Context(), d); err != nil {
 		t.Fatal(err)
 	}
@@ -166,7 +156,7 @@ func TestFenceKeepsEpochsFromStatusUpdates(t *testing.T) {
 	if err := during(t, api, 2).Update(t.Context(), d); err != nil {
 		t.Fatal(err)
 	}
-	for epoch, reason := range map[string]string{"": "must not be removed", "1": "epoch 1 is stale", "2": ""} {
+	for epoch, reason := range map[string]string{"1": "epoch 1 is stale", "2": ""} {
 		update := d.DeepCopyObject().(client.Object)
 		update.SetAnnotations(map[string]string{fenced.DefaultAnnotation: epoch})
 		checkRefused(t, api.Status().Update(t.Context(), update), reason)

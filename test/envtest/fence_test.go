@@ -104,7 +104,7 @@ func TestFenceComparesEpochs(t *testing.T) {
 		{"2", "1", "epoch 1 is stale: epoch 2 has written"},
 		{"10", "9", "epoch 9 is stale: epoch 10 has written"},
 		{maxInt64, "9223372036854775806", "is stale"},
-		{"2", "", "must not be removed"},
+		{"2", "", ""},
 		{"2", "0", "not an epoch"},
 		{"2", "x", "not an epoch"},
 		{"2", "-3", "not an epoch"},
@@ -155,6 +155,28 @@ func checkEpoch(t *testing.T, api client.Client, cm *corev1.ConfigMap, want stri
 	}
 	if got := stored.Annotations[fenced.DefaultAnnotation]; got != want {
 		t.Errorf("the object has epoch %q, want %q", got, want)
+	}
+}
+
+// A restore brings along the record of its epoch. A late write of an earlier version changes the epoch and leaves the records.
+func TestFenceAcceptsALowerEpochOnlyWithItsRecord(t *testing.T) {
+	t.Parallel()
+	api, namespace := newNamespace(t)
+	installFence(t, api, namespace)
+	for i, c := range []struct{ records, refused string }{
+		{`{"ns/a":"5"}`, ""},
+		{`{"ns/a":"5","ns/b":"2"}`, ""},
+		{`{"ns/a":"57"}`, "is stale"},
+		{`{"ns/a":"5*","ns/b":"2"}`, "is stale"},
+		{`{"other-ns/a":"5"}`, "is stale"},
+		{`{}`, "is stale"},
+	} {
+		cm := fencedObject(namespace, fmt.Sprint("cm-", i), "57")
+		checkRefused(t, api.Create(t.Context(), cm), "")
+		setEpoch(cm, "5")
+		cm.Annotations[fenced.DefaultAnnotation+"-of"] = "ns/a"
+		cm.Annotations[fenced.DefaultAnnotation+"-by"] = c.records
+		checkRefused(t, api.Update(t.Context(), cm), c.refused)
 	}
 }
 

@@ -46,7 +46,8 @@ func run(m *testing.M) int {
 	code := m.Run()
 	pooled := goleak.IgnoreAnyFunction("golang.org/x/net/http2.(*ClientConn).readLoop")                   // client-go never closes them
 	dialing := goleak.IgnoreAnyFunction("github.com/redis/go-redis/v9/internal/pool.(*ConnPool).tryDial") // ends within a second
-	if err := goleak.Find(append(leftover.OfControllers(), before, pooled, dialing)...); err != nil && code == 0 {
+	filtering := goleak.IgnoreTopFunction("k8s.io/apimachinery/pkg/watch.(*filteredWatch).loop")          // a cache of metadata leaves it
+	if err := goleak.Find(append(leftover.OfControllers(), before, pooled, dialing, filtering)...); err != nil && code == 0 {
 		code = fail(err)
 	}
 	return code

@@ -117,7 +117,7 @@ func (w operatorWork) Start(ctx context.Context) error {
 }
 
 func (w operatorWork) sign(ctx context.Context) error {
-	api, err := w.mgr.FencedClient(fenced.Fence{})
+	api, err := w.mgr.FencedClient(fenced.Fence{HideStamps: true})
 	if err != nil {
 		return err
 	}

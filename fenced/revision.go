@@ -1,0 +1,106 @@
+package fenced
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+const (
+	// absent is the version of an object that does not exist. No object has it, so a write with it creates the object or fails.
+	absent = "9223372036854775807"
+
+	// maxRemembered bounds the revisions that a Client remembers. One that it has forgotten costs a read.
+	maxRemembered = 4096
+)
+
+var errUnreadable = errors.New("the stored epoch cannot be read")
+
+// revision is a stored object at one resourceVersion. It never changes.
+type revision struct {
+	version     string
+	annotations map[string]string // A remembered revision has only those that judge needs.
+}
+
+type revisionID struct {
+	uid     types.UID
+	version string
+}
+
+// remember notes an object as the server or a cache has returned it. A cache may drop annotations, so an object without a stamp proves
+// nothing.
+func (c *Client) remember(obj metav1.Object) {
+	id, annotations := revisionID{obj.GetUID(), obj.GetResourceVersion()}, obj.GetAnnotations()
+	if id.uid == "" || id.version == "" || annotations[c.keys.epoch] == "" {
+		return
+	}
+	kept := c.keys.pick(annotations)
+	if mark, ok := annotations[replicaSetMark]; ok {
+		kept[replicaSetMark] = mark
+	}
+	c.revisions.Add(id, revision{id.version, kept})
+}
+
+func (c *Client) recall(id revisionID) (revision, bool) {
+	remembered, _ := c.revisions.Get(id)
+	r, ok := remembered.(revision)
+	return r, ok
+}
+
+// read returns the present revision of target.
+func (c *Client) read(ctx context.Context, target *unstructured.Unstructured) (revision, error) {
+	stored := target.DeepCopy()
+	err := c.getUncached(ctx, stored)
+	if forbidden := err; apierrors.IsForbidden(forbidden) { // The dry run of an empty patch tells the same.
+		err = c.Client.Patch(ctx, stored, client.RawPatch(types.MergePatchType, []byte("{}")), client.DryRunAll)
+		if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) {
+			return revision{}, fmt.Errorf("%w: give the client the right to get the object: %w", errUnreadable, forbidden)
+		}
+	}
+	if apierrors.IsNotFound(err) {
+		return revision{version: absent}, nil
+	}
+	if err != nil {
+		return revision{}, err
+	}
+	c.remember(stored)
+	return revision{stored.GetResourceVersion(), stored.GetAnnotations()}, nil
+}
+
+// getUncached reads obj from the server. Get may ask a cache, but the Get of a subresource never does, and the subresource without a
+// name is the object itself.
+func (c *Client) getUncached(ctx context.Context, obj *unstructured.Unstructured) error {
+	err := c.Client.SubResource("").Get(ctx, obj, obj)
+	var ofServer apierrors.APIStatus
+	var ofNetwork *url.Error
+	if err == nil || errors.As(err, &ofServer) || errors.As(err, &ofNetwork) {
+		return err
+	}
+	return c.Client.Get(ctx, client.ObjectKeyFromObject(obj), obj) // A fake client does not know that subresource.
+}
+
+// targetOf returns an object that has only the kind, the namespace and the name of obj.
+func (c *Client) targetOf(obj client.Object) (*unstructured.Unstructured, error) {
+	kind, err := c.GroupVersionKindFor(obj)
+	if err != nil {
+		return nil, err
+	}
+	target := new(unstructured.Unstructured)
+	target.SetGroupVersionKind(kind)
+	target.SetNamespace(obj.GetNamespace())
+	target.SetName(obj.GetName())
+	return target, nil
+}
+
+// resourceOf names the kind of target in an error, as the API server does for a failed precondition.
+func resourceOf(target *unstructured.Unstructured) schema.GroupResource {
+	return schema.GroupResource{Group: target.GroupVersionKind().Group, Resource: target.GetKind()}
+}
