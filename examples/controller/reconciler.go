@@ -33,8 +33,8 @@ func managedConfigMaps(namespace string) cache.Options {
 type reconciler struct{ client.Client }
 
 func addReconciler(mgr *redlockctrl.Manager) error {
-	// This client adds the epoch to each write, so that the API server can refuse a former leader.
-	api, err := mgr.FencedClient(fenced.Fence{})
+	// This client adds the epoch to each write, and refuses to write an object that a later leader has written.
+	api, err := mgr.FencedClient(fenced.Fence{HideStamps: true})
 	if err != nil {
 		return err
 	}

@@ -51,7 +51,6 @@ func deploy(t *testing.T, all manifests, binary string) *deployment {
 	t.Helper()
 	api, namespace := newNamespace(t)
 	d := &deployment{t: t, api: api, namespace: namespace, binary: binary}
-	installFence(t, api, namespace)
 	d.startRedis(all)
 	controller := only[appsv1.Deployment](t, all, "Deployment").Spec.Template.Spec.Containers[0]
 	d.user = flagOf(t, controller, "leader-elect-redis-user")

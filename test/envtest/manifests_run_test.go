@@ -3,7 +3,6 @@
 package envtest
 
 import (
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -68,7 +67,7 @@ func TestManifestsRun(t *testing.T) {
 		if cm.ResourceVersion != reconciled {
 			t.Error("the object has changed again after the third leader had reconciled it")
 		}
-		checkRefused(t, writes["update"](t.Context(), d.api, cm, strconv.FormatUint(second.Epoch, 10)), "is stale")
+		checkStale(t, during(t, d.api, second.Epoch).Update(t.Context(), cm))
 		d.checkRights()
 	})
 }

@@ -255,6 +255,9 @@ func TestManifestsReferToEachOther(t *testing.T) {
 			t.Errorf("PodDisruptionBudgets cover %d Pod templates, want %d", covered, want)
 		}
 		for _, obj := range all {
+			if strings.HasPrefix(obj.GetKind(), "ValidatingAdmissionPolicy") {
+				t.Errorf("to delete the example would delete the %s of all operators", obj.GetKind())
+			}
 			if obj.GetNamespace() == "" && slices.Contains([]string{"Deployment", "StatefulSet", "Service", "Secret", "NetworkPolicy"}, obj.GetKind()) {
 				t.Errorf("%s %s has no namespace", obj.GetKind(), obj.GetName())
 			}

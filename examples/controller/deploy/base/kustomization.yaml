@@ -7,9 +7,6 @@ resources:
   - rbac.yaml
   - deployment.yaml
   - networkpolicy.yaml
-  # The policy by which the API server refuses writes of a former leader. From a copy of this folder:
-  # github.com/ndyakov/go-redlock/fenced?ref=main
-  - ../../../../fenced
 # The one password of all Redis servers: replace it, see README.md.
 secretGenerator:
   - name: redis
