@@ -39,7 +39,7 @@
 //
 // # What is not guaranteed
 //
-// A deletion during a handover can be missed: use finalizers for what must be cleaned up. Each shard counts its own epochs, so they
-// cannot fence an object that several shards write: see
-// https://github.com/ndyakov/go-redlock/blob/main/docs/fencing.md#an-object-with-a-higher-epoch.
+// A deletion during a handover can be missed: use finalizers for what must be cleaned up. Each shard counts its own epochs, so the
+// leader of one shard does not fence that of another: see
+// https://github.com/ndyakov/go-redlock/blob/main/docs/fencing.md#what-is-not-fenced.
 package shardctrl
