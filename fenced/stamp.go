@@ -25,7 +25,8 @@ const (
 	replicaSetMark = "deployment.kubernetes.io/desired-replicas"
 )
 
-// stamp says which terms have written an object. docs/design/formats.md#on-kubernetes-objects has its stored form.
+// stamp says which terms have written an object. Its stored form is in
+// https://github.com/ndyakov/go-redlock/blob/main/docs/design/formats.md#on-kubernetes-objects.
 type stamp struct {
 	epoch    uint64            // This is the highest epoch of all elections, so that it never falls and every policy accepts it.
 	election string            // The highest epoch belongs to this election. An unknown election is "".
