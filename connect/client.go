@@ -46,7 +46,7 @@ func (c *Config) newClient(a address, s *secrets) (client redis.UniversalClient,
 	switch {
 	case a.cluster:
 		cluster := redis.NewClusterClient(o.Cluster())
-		cluster.OnNewNode(func(node *redis.Client) { node.AddHook(handshake{tls: a.tls}) })
+		cluster.OnNewNode(func(node *redis.Client) { node.AddHook(d.handshake()) })
 		return cluster, nil, nil
 	case a.master != "":
 		adaptive := &adaptiveTimeout{dialer: d, short: max(minSentinelTimeout, c.Manager.OperationTimeout), long: d.timeout}
@@ -66,7 +66,7 @@ func (c *Config) newClient(a address, s *secrets) (client redis.UniversalClient,
 		t = newTracker(o.Simple(), d, c.Manager)
 		client = t.client
 	}
-	client.AddHook(handshake{tls: a.tls})
+	client.AddHook(d.handshake())
 	return client, t, nil
 }
 

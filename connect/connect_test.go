@@ -40,10 +40,13 @@ func tryLock(t *testing.T, c *Connection) error {
 func TestPasswordsWorkAsPeopleSaveThem(t *testing.T) {
 	t.Parallel()
 	s := redistest.Start(t)
-	must.Succeed(t, s.Client().Do(t.Context(), "ACL", "SETUSER", "ann", "on", ">ab", ">with newline\n", "~*", "+@all").Err())
+	must.Succeed(t, s.Client().Do(t.Context(), "ACL", "SETUSER", "ann", "on", ">ab", ">with newline\n", ">crlf\r\n", ">space ", "~*", "+@all").Err())
 	for name, c := range map[string]Config{
 		"newline":                   {Password: "ab\n"},
 		"newline at the server too": {Password: "with newline\n"},
+		"file at the server too":    {PasswordFile: write(t, "with newline\n")},
+		"CRLF at the server too":    {PasswordFile: write(t, "crlf\r\n")},
+		"space before the newline":  {PasswordFile: write(t, "space \n")},
 		"quotes":                    {Password: `"ab"`},
 		"BOM and CRLF":              {PasswordFile: write(t, "\ufeffab\r\n")},
 		"UTF-16":                    {PasswordFile: write(t, "\xff\xfea\x00b\x00\r\x00\n\x00")},
@@ -95,6 +98,15 @@ func TestSentinelPasswordIsReadForEachConnection(t *testing.T) {
 	}
 	must.Succeed(t, os.WriteFile(c.SentinelPasswordFile, []byte("new"), 0o600))
 	must.Succeed(t, tryLock(t, conn))
+}
+
+func TestSentinelsAndPrimaryMayHaveTheLineBreakOfAPasswordFile(t *testing.T) {
+	t.Parallel()
+	d := redistest.StartSentinel(t)
+	must.Succeed(t, d.Primary().Client().Do(t.Context(), "ACL", "SETUSER", "default", ">primary\n").Err())
+	must.Succeed(t, d.Sentinels()[0].Client().Do(t.Context(), "ACL", "SETUSER", "default", ">sentinel\n").Err())
+	c := Config{PasswordFile: write(t, "primary\n"), SentinelPasswordFile: write(t, "sentinel\n")}
+	must.Succeed(t, tryLock(t, open(t, c, "redis-sentinel://"+d.Addrs()[0]+"?master_name="+d.Name())))
 }
 
 func TestClusterNodesAreVerifiedByTheGivenName(t *testing.T) {

@@ -120,7 +120,12 @@ type tlsConn struct {
 func (c tlsConn) SyscallConn() (syscall.RawConn, error) { return c.socket.SyscallConn() }
 
 // handshake is a client hook. It retries and explains failed logins, and corrects the TLS ports that a Cluster client discovers.
-type handshake struct{ tls bool }
+type handshake struct {
+	tls      bool
+	password *secret
+}
+
+func (d *dialer) handshake() handshake { return handshake{tls: d.tls, password: d.secrets.password} }
 
 func (handshake) DialHook(next redis.DialHook) redis.DialHook { return next }
 
@@ -141,7 +146,7 @@ func (h handshake) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 		if !ok {
 			return h.explain(next(ctx, cmd))
 		}
-		return h.explain(trySpellings(password, func(p string) error {
+		return h.explain(h.password.trySpellings(password, func(p string) error {
 			*last = p
 			err := next(ctx, cmd)
 			if redis.HasErrorPrefix(err, "unknown command") { // The server's error quotes the arguments, including the password.

@@ -186,6 +186,6 @@ func (t *tracker) connectAnew(ctx context.Context, use func(*redis.Client)) {
 	o.MaxRetries, o.Dialer = -1, func(context.Context, string, string) (net.Conn, error) { return conn, nil }
 	client := redis.NewClient(&o)
 	defer client.Close()
-	client.AddHook(handshake{tls: t.dialer.tls})
+	client.AddHook(t.dialer.handshake())
 	use(client)
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -23,12 +24,15 @@ type secret struct {
 	setting string
 	// path is empty unless the secret is in a file that can be read again.
 	path string
+	// last is the text that was read last, with the line breaks at its end.
 	last atomic.Pointer[string]
+	// isFile means that the text comes from a file or a pipe.
+	isFile bool
 }
 
 // openSecret returns the secret in the file at path. If path is empty, the secret is text.
 func openSecret(setting, path, text string) (_ *secret, err error) {
-	s := &secret{setting: setting}
+	s := &secret{setting: setting, isFile: path != ""}
 	s.last.Store(&text)
 	if path == "" {
 		return s, nil
@@ -49,18 +53,24 @@ func openSecret(setting, path, text string) (_ *secret, err error) {
 
 func readSecret(path string) (string, error) {
 	text, err := textfile.Read(path)
-	if text = strings.TrimRight(text, "\r\n"); err == nil && text == "" {
+	if err == nil && withoutLineEnd(text) == "" {
 		err = errors.New("the file is empty")
 	}
 	return text, err
 }
 
-// read returns the current text. While the file is missing or empty, it returns the last text that was read.
+func withoutLineEnd(text string) string { return strings.TrimRight(text, "\r\n") }
+
+// read returns the current text, without the line breaks that end a file. While the file is missing or empty, it returns the last text
+// that was read.
 func (s *secret) read() string {
 	if s.path != "" {
 		if text, err := readSecret(s.path); err == nil {
 			s.last.Store(&text)
 		}
+	}
+	if s.isFile {
+		return withoutLineEnd(*s.last.Load())
 	}
 	return *s.last.Load()
 }
@@ -159,16 +169,20 @@ func (s *secrets) authenticateAtSentinel(ctx context.Context, conn *redis.Conn) 
 	if password == "" || strings.Contains(conn.String(), "FailoverClient") { // FailoverClient is what go-redis calls the primary.
 		return nil
 	}
-	return trySpellings(password, func(p string) error { return conn.Hello(ctx, 3, "", p, "").Err() })
+	return s.sentinelPassword.trySpellings(password, func(p string) error { return conn.Hello(ctx, 3, "", p, "").Err() })
 }
 
 // trySpellings authenticates with the trimmed password, because an editor or a shell may have left white space around it. If the server
-// refuses, trySpellings tries the untrimmed password, because the server may have read the same Secret.
-func trySpellings(password string, authenticate func(string) error) error {
-	trimmed := cmp.Or(textfile.Trim(password), password)
-	err := authenticate(trimmed)
-	if trimmed != password && errors.As(err, new(redis.Error)) {
-		return authenticate(password)
+// refuses, trySpellings tries the untrimmed password, and then the whole text of its file, because the server may have read the same Secret.
+func (s *secret) trySpellings(password string, authenticate func(string) error) (err error) {
+	spellings := []string{cmp.Or(textfile.Trim(password), password), password}
+	if whole := *s.last.Load(); s.isFile && withoutLineEnd(whole) == password {
+		spellings = append(spellings, whole)
+	}
+	for _, spelling := range slices.Compact(spellings) {
+		if err = authenticate(spelling); !errors.As(err, new(redis.Error)) {
+			break
+		}
 	}
 	return err
 }
