@@ -17,6 +17,7 @@ const (
 	exitUnreachable = 69
 	exitNotAcquired = 75
 	exitLost        = 79
+	exitTimeLimit   = 124 // The program timeout has the same code.
 )
 
 // exitError is an error with an exit code.

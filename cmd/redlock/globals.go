@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"strings"
 	"time"
 
@@ -32,8 +31,7 @@ type globals struct {
 	log      logr.Logger
 	level    slog.LevelVar // A subcommand can change the level after log is made.
 
-	// laterSignals delivers each SIGINT or SIGTERM after the first.
-	laterSignals <-chan os.Signal
+	signals *signalRouter
 }
 
 func (g *globals) addTo(flags *pflag.FlagSet) {

@@ -12,7 +12,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/ndyakov/go-redlock/cmd/redlock/internal/watchdog"
 	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/internal/boottime"
 	"github.com/ndyakov/go-redlock/internal/candidate"
@@ -51,14 +50,14 @@ func countedAgo(last runs.LastRun) time.Duration {
 }
 
 // finishRun records the result of the run that began at a time.
-func (r *runner) finishRun(leading context.Context, term *candidate.Term, began boottime.Instant, result watchdog.Result) {
+func (r *runner) finishRun(term *candidate.Term, began boottime.Instant, result ending) {
 	var failure error
 	if result.Code != 0 {
 		failure = errors.New(cmp.Or(result.Error, fmt.Sprint("exit code ", result.Code)))
 	}
 	ended := r.lastRun.Finish(failure, time.Now())
 	ended.ExitCode = &result.Code
-	if r.within > 0 && isComplete(result, leading.Err() != nil) {
+	if r.within > 0 && result.counts() {
 		ended.CountedAgo = began.Elapsed()
 	}
 	// While Redis is away, signals end redlock: the command has ended.
@@ -68,11 +67,12 @@ func (r *runner) finishRun(leading context.Context, term *candidate.Term, began 
 	}
 }
 
-// isComplete reports whether other machines can skip the command after this result. A command that was told to end may be incomplete.
-func isComplete(result watchdog.Result, toldToEnd bool) bool {
+// counts reports whether other machines skip the command after this run. A command that was told to end may be incomplete. But one that
+// has reached its time limit would hang on the next machine too.
+func (e ending) counts() bool {
 	// With exitNotAcquired, which is EX_TEMPFAIL, the command asks that another machine try.
-	completed := result.Signal == 0 && result.Error == "" && result.Code != exitNotAcquired
-	return completed && (result.Code == 0 || !toldToEnd)
+	completed := e.Signal == 0 && e.Error == "" && e.Code != exitNotAcquired
+	return e.isOverTime || completed && (e.Code == 0 || !e.wasToldToEnd)
 }
 
 // logSkipped logs that the command is skipped. It also prints that at a terminal, but not under cron, which would send it by mail.

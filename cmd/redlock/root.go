@@ -1,10 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -51,6 +51,7 @@ Exit codes:
   69        too few Redis nodes answer, or they keep refusing the lease of run --once
   75        run --once gave up, because another machine leads or --health-url does not pass
   79        run --once: the lease was lost while the command ran
+  124       run --once: the command was ended at --time-limit
   126, 127  run: the command cannot be started, or does not exist
   128+n     signal n ended redlock or its command
   141       the pipe that redlock or its command wrote to was closed
@@ -82,9 +83,9 @@ func newRootCommand(g *globals) *cobra.Command {
 	return root
 }
 
-// execute runs the command line args and returns the exit code. An error is one line on stderr.
-func execute(ctx context.Context, laterSignals <-chan os.Signal, args []string, stdout, stderr io.Writer) int {
-	g := &globals{stderr: watchPipe(hideInMessages(stderr, args)), laterSignals: laterSignals}
+// execute runs the command line args and returns the exit code. An error is one line on stderr. signals may be nil.
+func execute(ctx context.Context, signals *signalRouter, args []string, stdout, stderr io.Writer) int {
+	g := &globals{stderr: watchPipe(hideInMessages(stderr, args)), signals: cmp.Or(signals, new(signalRouter))}
 	root := newRootCommand(g)
 	if slices.ContainsFunc(args, isNegation) {
 		root.SuggestionsMinimumDistance = 1 // By default cobra takes "un" for a typo, and suggests the opposite command.

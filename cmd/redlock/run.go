@@ -41,6 +41,9 @@ other. Use a different NAME for each job.
 A run counts if the command exited, with any exit code but 75 (EX_TEMPFAIL). If redlock had told
 it to end, the run counts only with exit code 0. Otherwise the next machine runs the command.
 
+--time-limit ends a run that takes too long, as at a step-down. The time counts from the start of
+the command. The run counts, so no machine repeats it. It has failed, and the exit code is 124.
+
 A machine that waits for the run of an earlier tick says so on standard error. When --wait has
 passed, the exit code is 75 if another machine still leads, and 69 if Redis is away or refuses
 the lease.
@@ -59,26 +62,45 @@ or the configuration file sets one, add --priority 0. A priority is a whole numb
 How the command ends:
 
 The lease is held until the command and all processes that it started have ended. Processes that
-outlast the command get SIGTERM after a second, and SIGKILL after --grace.
+outlast the command get SIGTERM after a second, and SIGKILL after --grace. If the command had
+exited by itself, a warning names them.
 
-If the lease cannot be renewed, the command gets SIGTERM after two thirds of the lease's
-duration, and SIGKILL before another machine can lead. If the lease was deleted, the command is
-killed when the next renewal fails. A short pause of redlock, as under a CPU limit, ends nothing.
+At a step-down only the command gets SIGTERM, so that it can end its own processes in order. What
+outlasts it gets SIGTERM as above. All get SIGKILL when --grace has passed since the step-down.
+
+If the lease cannot be renewed, all these processes get SIGTERM after two thirds of the lease's
+duration, and SIGKILL before another machine can lead. If the lease was deleted, they are killed
+when the next renewal fails. A short pause of redlock, as under a CPU limit, ends nothing.
 
 The parent of the command, lease-watchdog, sends these signals. So they also come if redlock is
 killed or stopped. If the watchdog is killed, redlock ends the command at once. If both are killed
 at the same moment, Linux ends the command, but not the processes that it started. In a systemd
 service or a container, all of them end.
 
+redlock spares processes that the command did not start. Only if the watchdog is killed does it
+also end other orphans that it has adopted and that are younger than the command.
+
 On macOS the watchdog misses a process that has left the process group and whose parent has
 ended. In a terminal on macOS, it misses every process whose parent has ended.
 
 Signals and pipes:
 
-The command uses the standard input, output and terminal of redlock, and gets its signals. In a
-terminal, Ctrl-C reaches the command directly. To end redlock from elsewhere, send SIGTERM. While
-redlock waits for its turn, SIGHUP ends it only if it runs in a terminal. Ctrl-Z stops both the
-command and redlock, so the lease is not renewed meanwhile.
+The command uses the standard input, output and terminal of redlock, and gets its signals. These
+are not passed on: SIGCHLD, SIGPIPE, SIGPROF, SIGTTIN, SIGTTOU, SIGURG, the signals 32 to 34, and
+those of a fault, such as SIGSEGV and SIGABRT.
+
+After SIGTERM, redlock exits when the command has ended. So it does after SIGINT, and if the
+command exits within ten minutes of SIGQUIT. Without a terminal, the same holds if the command
+exits with 0 after SIGWINCH. A command may also handle Ctrl-C, SIGQUIT or SIGWINCH and work on.
+After a later step-down, redlock then waits for its next turn.
+
+While redlock waits for its turn, SIGTERM, SIGINT and SIGQUIT end it. SIGHUP ends it only if it
+runs in a terminal, and SIGWINCH never does.
+
+In the foreground of a terminal, SIGINT, SIGQUIT and SIGWINCH reach the command directly, and are
+not passed on again. So to end redlock from elsewhere, send SIGTERM. The first process of a
+container always passes SIGQUIT and SIGWINCH on. Ctrl-Z stops both the command and redlock, so the
+lease is not renewed meanwhile.
 
 A closed pipe leaves no lease behind, and the command gets SIGPIPE as it would without redlock.
 If redlock cannot write its log, it ends the command as after redlock step-down, releases the
@@ -97,6 +119,7 @@ type runOptions struct {
 	healthURL     string
 	leaseDuration time.Duration
 	grace         time.Duration
+	timeLimit     time.Duration
 }
 
 func newRunCommand(g *globals) *cobra.Command {
@@ -109,7 +132,7 @@ func newRunCommand(g *globals) *cobra.Command {
   redlock run importer -- ./importer --verbose
 
   # in the crontab of three machines: one report a night
-  0 3 * * *  /usr/local/bin/redlock run nightly --once -- /opt/report.sh
+  0 3 * * *  /usr/local/bin/redlock run nightly --once --time-limit 1h -- /opt/report.sh
 
   # only if no other machine runs it
   redlock run migrate --no-wait -- ./migrate.sh || echo "exit code $?"`,
@@ -156,7 +179,8 @@ func newRunCommand(g *globals) *cobra.Command {
 	f.Var(&o.priority, "priority", priorityUsage)
 	f.StringVar(&o.healthURL, "health-url", "", healthUsage)
 	f.BoolVar(&o.proofOfDeath, "proof-of-death", false, "in a Pod: after a crash, end the term of this container's last start at once")
-	f.DurationVar(&o.grace, "grace", 30*time.Second, "time from SIGTERM to SIGKILL when the leader steps down")
+	f.DurationVar(&o.grace, "grace", 30*time.Second, "time from SIGTERM to SIGKILL at a step-down or at --time-limit")
+	f.DurationVar(&o.timeLimit, "time-limit", 0, "with --once: end the command after this time, and count the run as failed (default: no limit)")
 	return cmd
 }
 
@@ -172,6 +196,10 @@ func (o *runOptions) validate() error {
 		return fmt.Errorf("--wait is %v: it must be positive, with --once and without --no-wait", o.wait)
 	case o.grace < 0:
 		return fmt.Errorf("--grace is %v: it must not be negative", o.grace)
+	case o.timeLimit < 0:
+		return fmt.Errorf("--time-limit is %v: it must not be negative", o.timeLimit)
+	case o.timeLimit > 0 && !o.once && !o.noWait:
+		return fmt.Errorf("--time-limit is %v: it needs --once, without which the command runs again and again", o.timeLimit)
 	case o.priority != 0 && (o.once || o.noWait):
 		return fmt.Errorf("--priority is %d: with --once or --no-wait it must be 0, because it would interrupt a run on another machine", o.priority)
 	}

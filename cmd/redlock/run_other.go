@@ -12,3 +12,5 @@ func run(context.Context, *globals, runOptions, string, []string) error {
 }
 
 func runWatchdog() bool { return false }
+
+func reapInContainer() (stop func()) { return func() {} }

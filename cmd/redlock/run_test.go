@@ -107,6 +107,11 @@ func (c *child) awaitOutput(text string) {
 	c.await(fmt.Sprintf("output %q", text), func() bool { return strings.Contains(c.stdout.String(), text) })
 }
 
+func (c *child) awaitLog(text string) {
+	c.t.Helper()
+	c.await(fmt.Sprintf("the log line %q", text), func() bool { return strings.Contains(c.stderr.String(), text) })
+}
+
 func TestRunGivesTheCommandItsStreamsAndTheLease(t *testing.T) {
 	addr, name := redistest.Single(t), redistest.Key(t)
 	c := start(t, "input", "run", name, "-n", "ns", "--redis", addr, "--once", "--identity", "me", "--",
@@ -157,6 +162,10 @@ func TestExitCodesOfRun(t *testing.T) {
 		{"run NAME --within -1s -- true", exitUsage, "--within is -1s"},
 		{"run NAME --once --within 721h -- true", exitUsage, "--within is 721h0m0s: it must be at most 720h0m0s"},
 		{"run NAME --grace -1s -- true", exitUsage, "--grace is -1s"},
+		{"run NAME --once --time-limit 1h -- true", 0, ""},
+		{"run NAME --no-wait --time-limit 10ms -- sleep 600", exitTimeLimit, "--time-limit 10ms"},
+		{"run NAME --once --time-limit -1s -- true", exitUsage, "--time-limit is -1s"},
+		{"run NAME --time-limit 1h -- true", exitUsage, "--time-limit is 1h0m0s: it needs --once"},
 	} {
 		args := strings.Fields(strings.ReplaceAll(c.args, "\t", "\x00"))
 		for i := range args {
@@ -274,7 +283,7 @@ func TestRunThatWaitsEndsWithASignal(t *testing.T) {
 	addr, name := redistest.Single(t), redistest.Key(t)
 	runCandidate(t, addr, "", name, "somebody")
 	c := start(t, "", "run", name, "--redis", addr, "--log-level", "debug", "--", "echo", "too early")
-	c.await("the candidate", func() bool { return strings.Contains(c.stderr.String(), "leader=somebody") })
+	c.awaitLog("leader=somebody")
 	if err := c.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -34,6 +33,14 @@ func runWatchdog() bool {
 	}
 	watchdog.Main()
 	return true
+}
+
+// reapInContainer removes the orphans of a container until stop is called, if this is its first process.
+func reapInContainer() (stop func()) {
+	if os.Getpid() != 1 {
+		return func() {}
+	}
+	return watchdog.ReapOrphans()
 }
 
 // runner runs a command in the terms of one candidate.
@@ -62,7 +69,7 @@ type runner struct {
 
 // run returns when the command has run once, or when ctx ends. The error has the exit code.
 func run(ctx context.Context, g *globals, o runOptions, name string, args []string) (err error) {
-	defer catchHangUps()()
+	defer shieldFollower()()
 	r := &runner{runOptions: o, g: g, args: args, started: boottime.Now()}
 	keys, err := g.candidateKeys(name)
 	if err != nil {
@@ -81,6 +88,7 @@ func run(ctx context.Context, g *globals, o runOptions, name string, args []stri
 		return usageError(err)
 	}
 	defer r.redis.Close()
+	defer watchdog.ReapOrphans()()
 	if err := r.awaitRedis(ctx); err != nil {
 		return err
 	}
@@ -127,16 +135,6 @@ func run(ctx context.Context, g *globals, o runOptions, name string, args []stri
 	return r.result
 }
 
-// catchHangUps keeps SIGHUP from ending a follower until release is called. Without a terminal, the signal asks a service to reload.
-// It is not ignored, because the command would inherit that.
-func catchHangUps() (release func()) {
-	hangUps := make(chan os.Signal, 1)
-	if !watchdog.HasTerminal() && !signal.Ignored(syscall.SIGHUP) {
-		signal.Notify(hangUps, syscall.SIGHUP)
-	}
-	return func() { signal.Stop(hangUps) }
-}
-
 // finish stops the elector. The first call sets the result of run.
 func (r *runner) finish(result error) {
 	r.decided.Do(func() { r.result = result })
@@ -156,12 +154,14 @@ func (r *runner) lead(ctx, leading context.Context, term *candidate.Term) (isDon
 			return true, err
 		}
 	}
+	signals := catchSignals()
+	defer signal.Stop(signals)
+	restoreSignals := r.g.signals.divert(signals)
+	defer restoreSignals()
 	if ctx.Err() != nil { // A signal has arrived since the lease was acquired.
 		return false, nil
 	}
 	term.SetRemedy("let the command exit at SIGTERM, or lower --grace")
-	signals := catchSignals()
-	defer signal.Stop(signals)
 	began := boottime.Now()
 	epoch, _ := election.EpochFrom(leading)
 	command, err := watchdog.Start(watchdog.Options{
@@ -175,26 +175,40 @@ func (r *runner) lead(ctx, leading context.Context, term *candidate.Term) (isDon
 	if err != nil {
 		return true, err
 	}
-	interrupted := r.supervise(ctx, leading, command, signals)
-	result := command.Result()
-	lost := result.Lost || errors.Is(context.Cause(leading), election.ErrLost)
-	if endedByItself := !lost && !interrupted && leading.Err() == nil; endedByItself {
-		term.SetResult(fmt.Sprint("exit code ", result.Code))
+	end := r.supervise(leading, command, signals)
+	restoreSignals()
+	if ctx.Err() != nil { // The log is closed, or a signal has ended the command before supervise could read it.
+		end.isInterrupted, end.wasToldToEnd = true, true
 	}
-	if r.once && !lost {
-		r.finishRun(leading, term, began, result)
-	}
+	r.recordEnd(term, began, end)
 	switch {
-	case result.Error != "" && !lost:
-		return true, exitError{errors.New(result.Error), result.Code}
-	case lost && r.once:
+	case end.Error != "" && !end.Lost:
+		return true, exitError{errors.New(end.Error), end.Code}
+	case end.Lost && r.once:
 		return true, exitError{fmt.Errorf("the lease %s was lost: the command was ended", r.lease), exitLost}
-	case r.once, interrupted, result.Code != 0 && isClosedPipe(unix.Stdout): // With a closed pipe, every restart would fail too.
-		return true, exitStatus(result.Code)
+	case r.once, end.isInterrupted, end.Code != 0 && isClosedPipe(unix.Stdout): // With a closed pipe, every restart would fail too.
+		return true, exitStatus(end.Code)
 	default:
-		r.g.log.Info("Command ended: waiting for the next turn", "lease", r.lease, "epoch", epoch, "exitCode", result.Code, "lost", lost)
+		r.g.log.Info("Command ended: waiting for the next turn", "lease", r.lease, "epoch", epoch, "exitCode", end.Code, "lost", end.Lost)
 		_ = r.elector.StepDown(leading) // StepDown fails only if the lease is lost.
 		return false, nil
+	}
+}
+
+// recordEnd tells the history, the log and the other machines how the command has ended, unless the lease is lost.
+func (r *runner) recordEnd(term *candidate.Term, began boottime.Instant, end ending) {
+	if end.Lost {
+		return
+	}
+	endedByItself := !end.isInterrupted && !end.Stopped
+	if endedByItself || end.isOverTime {
+		term.SetResult(fmt.Sprint("exit code ", end.Code))
+	}
+	if endedByItself && len(end.Leftovers) > 0 {
+		r.g.warn(describeLeftovers(r.lease, end.Leftovers))
+	}
+	if r.once {
+		r.finishRun(term, began, end)
 	}
 }
 

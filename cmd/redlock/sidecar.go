@@ -110,6 +110,9 @@ func newSidecarCommand(g *globals) *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("--listen is %q: %w", listen, err)
 			}
+			if label == "" || os.Getenv("KUBECONFIG") == "" { // A kubeconfig may start a program, and client-go needs its exit status.
+				defer reapInContainer()()
+			}
 			g.log.Info("Serving", "address", l.Addr().String(), "identity", e.Identity)
 			ctx, stop := cmd.Context(), func() {}
 			if !signal.Ignored(syscall.SIGHUP) { // Under nohup, SIGHUP must stay ignored.

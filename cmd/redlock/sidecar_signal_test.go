@@ -51,7 +51,7 @@ func awaitEvent(t *testing.T, events *bufio.Scanner, state string) {
 }
 
 func TestSidecarThatWaitsForItsWorkEndsAtTheSecondSignal(t *testing.T) {
-	for _, first := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP} {
+	for _, first := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT} {
 		c, events, _ := startSidecar(t, strings.ToLower(redistest.Key(t)), redistest.Single(t))
 		must.Succeed(t, c.Signal(first))
 		awaitEvent(t, events, "stopping")

@@ -5,60 +5,46 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"os"
-	"os/signal"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/watchdog"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/boottime"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
-// quitTime is how soon after SIGQUIT a command must end to count as stopped by the signal. A JVM, for example, only prints its state.
-const quitTime = 10 * time.Minute
+// ending is how a command has ended, and why.
+type ending struct {
+	watchdog.Result
 
-// catchSignals returns a channel with the signals that are only for the command. Call it before the command starts.
-func catchSignals() chan os.Signal {
-	signals := make(chan os.Signal, 16)
-	for _, sig := range []os.Signal{syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2} {
-		if !signal.Ignored(sig) {
-			signal.Notify(signals, sig)
-		}
-	}
-	return signals
+	isInterrupted bool // A signal has told redlock to exit.
+	wasToldToEnd  bool // The command got a request to end, so its work may be incomplete.
+	isOverTime    bool // The command was ended at --time-limit. Code and Error say so.
 }
 
-// supervise tells the watchdog of renewals until the command has ended. It reports whether redlock was told to end, or a signal that
-// it passed on has ended the command. That is so after SIGQUIT, with which some services are stopped, and when the terminal is closed.
-//
-// The first SIGINT or SIGTERM ends ctx, and only then are the later signals read. So no signal is missed before the command starts,
-// and no signal is passed on twice.
-func (r *runner) supervise(ctx, leading context.Context, command *watchdog.Command, signals <-chan os.Signal) (interrupted bool) {
+// supervise passes signals on, and tells the watchdog of renewals, until all processes of the command have ended. Of the signals, only
+// SIGTERM begins the end of the term, because the command may handle the others and work on.
+func (r *runner) supervise(leading context.Context, command *watchdog.Command, signals <-chan os.Signal) ending {
 	renewals := time.NewTicker(r.leaseDuration / 60)
 	defer renewals.Stop()
-	var passed syscall.Signal
-	var quit time.Time
-	hasTerminal, hungUp := watchdog.HasTerminal(), false
-	pass := func(sig os.Signal) {
-		passed = sig.(syscall.Signal)
-		hungUp = hungUp || passed == syscall.SIGHUP && hasTerminal
-		if passed == syscall.SIGQUIT {
-			quit = time.Now()
-		}
-		if !isFromTerminal(passed) {
-			command.Signal(passed)
-		}
+	var limit <-chan time.Time
+	if r.timeLimit > 0 {
+		limit = time.After(r.timeLimit)
 	}
-	var later <-chan os.Signal
-	stopped, over := ctx.Done(), leading.Done()
-	for {
+	passed, isPastLimit := newPassedSignals(watchdog.HasTerminal()), false
+	term := candidate.From(leading)
+	for over, stepDown := leading.Done(), term.Lease.ReleaseRequested(); ; {
 		select {
 		case <-command.Done():
-			return ctx.Err() != nil || hungUp || time.Since(quit) < quitTime ||
-				passed != 0 && command.Result().Code == 128+int(passed) // A command that handles the signal may exit with this code too.
+			result := command.Result()
+			result.Lost = result.Lost || errors.Is(context.Cause(leading), election.ErrLost)
+			return r.endingOf(result, passed, isPastLimit, time.Now())
 		case <-renewals.C:
 			until := r.validUntil()
 			if until.Until() < r.leaseDuration/20 { // The watchdog should have ended the command by now.
@@ -66,29 +52,58 @@ func (r *runner) supervise(ctx, leading context.Context, command *watchdog.Comma
 				continue
 			}
 			command.Extend(until)
-		case sig := <-signals:
-			pass(sig)
-		case sig := <-later:
-			pass(sig)
-		case <-stopped:
-			stopped = nil
-			var first interruption
-			if errors.As(context.Cause(ctx), &first) {
-				later = r.g.laterSignals
-				pass(first.signal)
-			} else {
-				command.Stop()
+		case received := <-signals:
+			sig := received.(syscall.Signal)
+			hasReachedJob := isFromTerminal(sig)
+			passed.add(sig, hasReachedJob, time.Now())
+			command.Signal(sig, hasReachedJob)
+			if sig == syscall.SIGTERM {
+				term.Stop(fmt.Errorf("%w: %w", candidate.ErrStopping, interruption{sig}))
 			}
+		case <-stepDown: // After SIGTERM, leading has ended already and cannot tell of it.
+			stepDown = nil
+			command.Stop()
+		case <-limit:
+			isPastLimit = true
+			command.Stop()
 		case <-over:
 			over = nil
 			switch cause := context.Cause(leading); {
 			case errors.Is(cause, election.ErrLost): // Another machine may lead already.
 				command.Kill()
-			case errors.Is(cause, election.ErrSteppedDown):
+			case !errors.As(cause, new(interruption)): // The sender of SIGTERM decides how long the command may take.
 				command.Stop()
 			}
 		}
 	}
+}
+
+// endingOf explains a result. A command that was ended at its time limit has failed, even if it exited with 0.
+func (o *runOptions) endingOf(result watchdog.Result, passed *passedSignals, isPastLimit bool, now time.Time) ending {
+	end := ending{
+		Result:        result,
+		isInterrupted: passed.meanExit(result, now),
+		wasToldToEnd:  result.Stopped || passed.has(syscall.SIGTERM) || passed.has(syscall.SIGINT),
+		isOverTime:    isPastLimit && result.Stopped,
+	}
+	if end.isOverTime {
+		end.Code, end.Error = exitTimeLimit, fmt.Sprintf("the command ran longer than --time-limit %v, and was ended", o.timeLimit)
+	}
+	return end
+}
+
+// describeLeftovers returns the warning for processes that were ended because their command had exited.
+func describeLeftovers(lease string, leftovers map[int]string) string {
+	const maxNamed = 5
+	var names []string
+	for _, pid := range slices.Sorted(maps.Keys(leftovers)) {
+		names = append(names, fmt.Sprintf("%s (pid %d)", leftovers[pid], pid))
+	}
+	if len(names) > maxNamed {
+		names = append(names[:maxNamed], fmt.Sprintf("and %d more", len(names)-maxNamed))
+	}
+	return fmt.Sprintf("the command of %s has exited, so redlock has ended what it left running: %s. "+
+		"Keep that work in the foreground, or end the script with wait", lease, strings.Join(names, ", "))
 }
 
 // validUntil returns the end of the lease's validity. It reads the clock first, so that it is not too late if the machine is suspended
@@ -99,18 +114,4 @@ func (r *runner) validUntil() boottime.Instant {
 		return now.Add(until.Sub(now.Mono()))
 	}
 	return now
-}
-
-// isFromTerminal reports whether a signal comes from a key of the terminal, such as Ctrl-C. The command then gets it too.
-func isFromTerminal(sig syscall.Signal) bool {
-	if sig != syscall.SIGINT && sig != syscall.SIGQUIT {
-		return false
-	}
-	tty, err := unix.Open("/dev/tty", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NOCTTY, 0)
-	if err != nil {
-		return false
-	}
-	defer unix.Close(tty)
-	foreground, err := unix.IoctlGetInt(tty, unix.TIOCGPGRP)
-	return err == nil && foreground == syscall.Getpgrp()
 }

@@ -24,15 +24,22 @@ type shell struct {
 	read   int // of what is on the screen
 }
 
-func startShell(t *testing.T) *shell {
+// openTerminal returns both ends of a new terminal. The caller closes them.
+func openTerminal(t *testing.T) (master, terminal *os.File) {
 	t.Helper()
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	must.Succeed(t, err)
 	must.Succeed(t, unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0))
 	n, err := unix.IoctlGetInt(int(master.Fd()), unix.TIOCGPTN)
 	must.Succeed(t, err)
-	terminal, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", n), os.O_RDWR|unix.O_NOCTTY, 0)
+	terminal, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", n), os.O_RDWR|unix.O_NOCTTY, 0)
 	must.Succeed(t, err)
+	return master, terminal
+}
+
+func startShell(t *testing.T) *shell {
+	t.Helper()
+	master, terminal := openTerminal(t)
 	defer terminal.Close()
 
 	cmd := exec.Command("bash", "--norc", "--noprofile", "-i")

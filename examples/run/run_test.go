@@ -63,7 +63,7 @@ func (s *site) output(name string, args ...string) string {
 // tick starts what cron starts on a machine.
 func (s *site) tick(machine string) *process.Process {
 	s.t.Helper()
-	cmd := exec.Command(s.redlock, "run", "nightly", "--once", "--identity", machine, "--lease-duration", "5s", "--", "./report.sh")
+	cmd := exec.Command(s.redlock, "run", "nightly", "--once", "--time-limit", "1h", "--identity", machine, "--lease-duration", "5s", "--", "./report.sh")
 	cmd.Env = s.env
 	p, err := process.Start(cmd)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 
 	"github.com/ndyakov/go-redlock/internal/boottime"
 )
@@ -36,6 +37,9 @@ type Result struct {
 	Signal syscall.Signal // Signal has ended the command. It is 0 if the command ended by itself.
 	Lost   bool           // The command was ended because the lease was lost, or not renewed in time.
 	Error  string         // Error says why the command could not be started, or watched.
+
+	Stopped   bool           // The command still ran when Stop was called.
+	Leftovers map[int]string // These processes outlasted the command, and were ended. The map has their names by their IDs.
 }
 
 // order is a message from redlock to the watchdog.
@@ -43,6 +47,8 @@ type order struct {
 	ValidUntil time.Duration  `json:",omitempty"` // The lease is valid until this time since boot.
 	Signal     syscall.Signal `json:",omitempty"` // The watchdog passes this signal on to the command.
 	Stop       bool           `json:",omitempty"` // The watchdog must end the command.
+
+	HasReachedJob bool `json:",omitempty"` // The whole process group of redlock has got Signal.
 }
 
 // report is a message from the watchdog to redlock.
@@ -54,8 +60,12 @@ type report struct {
 
 // Command is a running command with its watchdog. Its methods must be called from one goroutine.
 type Command struct {
-	cmd    *exec.Cmd // cmd is the watchdog, not the command.
-	conn   net.Conn
+	cmd     *exec.Cmd     // cmd is the watchdog, not the command.
+	started int64         // The watchdog started at this time, and so no process of the command is older.
+	exited  chan struct{} // exited is closed when the watchdog has ended.
+	conn    net.Conn
+	modes   *term.State // The terminal had these modes before the command. modes may be nil.
+
 	done   chan struct{}
 	result Result      // result is valid once done is closed.
 	lost   atomic.Bool // Kill was called.
@@ -63,6 +73,9 @@ type Command struct {
 
 // firstDescriptor is the lowest descriptor for the socket. The command inherits those below it, as without redlock.
 const firstDescriptor = 100
+
+// patience is how long Kill lets the watchdog live. The processes of the command get SIGKILL from the start.
+const patience = 2 * time.Second
 
 // Start starts a command under a lease that is valid until a moment. The caller waits for Done.
 func Start(o Options, validUntil boottime.Instant) (*Command, error) {
@@ -89,11 +102,15 @@ func Start(o Options, validUntil boottime.Instant) (*Command, error) {
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	// In a process group of its own, the watchdog does not get the signals that stop or end a shell's job.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	modes := saveModes()
 	if err := cmd.Start(); err != nil {
 		_ = conn.Close()
 		return nil, fmt.Errorf("cannot start the watchdog: %w", err)
 	}
-	c := &Command{cmd: cmd, conn: conn, done: make(chan struct{})}
+	c := &Command{
+		cmd: cmd, started: startOf(cmd.Process.Pid), exited: make(chan struct{}),
+		conn: conn, modes: modes, done: make(chan struct{}),
+	}
 	go c.wait()
 	c.send(order{ValidUntil: until})
 	return c, nil
@@ -128,23 +145,33 @@ func (c *Command) wait() {
 	for from := json.NewDecoder(c.conn); from.Decode(&last) == nil && last.Result == nil; {
 	}
 	_ = c.conn.Close()
-	err := c.cmd.Wait()
-	reap(func(int, syscall.WaitStatus) {}) // The watchdog may have left children to this process.
+	_ = c.cmd.Wait() // ReapOrphans may have taken the exit status.
+	close(c.exited)
 	if last.Result != nil {
 		c.result = *last.Result
-		return
+	} else {
+		c.result = Result{Code: 128 + int(syscall.SIGKILL), Signal: syscall.SIGKILL, Error: "its watchdog has ended, so the command was killed"}
+		c.killOrphans(process{pid: last.Pid, group: last.Group})
 	}
-	c.result = Result{Code: 128 + int(syscall.SIGKILL), Signal: syscall.SIGKILL, Lost: c.lost.Load(), Error: fmt.Sprintf("its watchdog has ended: %v", err)}
-	var command process
-	if !adopts {
-		command = process{pid: last.Pid, group: last.Group}
+	c.result.Lost = c.result.Lost || c.lost.Load()
+	withTerminal(reclaimTerminal)
+	if c.result.Signal != 0 {
+		restoreModes(c.modes)
 	}
-	for {
-		if all, err := processes(); err != nil || signalFamily(all, command, syscall.SIGKILL) == 0 {
+}
+
+// killOrphans returns when the processes of a command without a watchdog have ended. They are now children of this process, among
+// others that the command did not start. It spares only those that are older than the watchdog.
+func (c *Command) killOrphans(command process) {
+	if adopts {
+		command = process{}
+	}
+	for self := syscall.Getpid(); ; time.Sleep(sweep) {
+		all, _ := processes()
+		orphans := family(withoutOlderChildren(all, self, c.started), self, command)
+		if len(signalEach(orphans, syscall.SIGKILL)) == 0 {
 			return
 		}
-		time.Sleep(sweep)
-		reap(func(int, syscall.WaitStatus) {})
 	}
 }
 
@@ -157,7 +184,15 @@ func (c *Command) send(o order) {
 			return
 		}
 	}
-	_ = c.cmd.Process.Kill()
+	c.killWatchdog()
+}
+
+func (c *Command) killWatchdog() {
+	select {
+	case <-c.exited: // Another process may have its ID.
+	default:
+		_ = c.cmd.Process.Kill()
+	}
 }
 
 // Extend tells the watchdog that the lease was renewed.
@@ -166,16 +201,33 @@ func (c *Command) Extend(validUntil boottime.Instant) {
 	c.send(order{ValidUntil: until})
 }
 
-// Signal passes sig on to the command.
-func (c *Command) Signal(sig syscall.Signal) { c.send(order{Signal: sig}) }
+// Signal passes sig on to the command. If the terminal has sent sig to the whole job, a command in that job does not get it again.
+func (c *Command) Signal(sig syscall.Signal, hasReachedJob bool) {
+	c.send(order{Signal: sig, HasReachedJob: hasReachedJob})
+}
 
-// Stop sends SIGTERM to the command, and SIGKILL after the grace.
+// Stop begins a planned stop. The command gets SIGTERM, and what it leaves behind gets SIGTERM when it has ended. After the grace, all
+// get SIGKILL.
 func (c *Command) Stop() { c.send(order{Stop: true}) }
 
 // Kill ends the command and all processes that it started at once, because another machine may have the lease.
+//
+// Both this process and the watchdog kill them, because the watchdog may hang. A watchdog that adopts orphans is killed last: while it
+// lives, its descendants are exactly the processes of the command.
 func (c *Command) Kill() {
 	c.lost.Store(true)
-	_ = c.cmd.Process.Kill()
+	c.Extend(boottime.Now())
+	for begin := time.Now(); adopts && time.Since(begin) < patience; time.Sleep(sweep) {
+		all, _ := processes()
+		select {
+		case <-c.exited:
+			return
+		default:
+			signalEach(family(all, c.cmd.Process.Pid, process{}), syscall.SIGKILL)
+			_ = c.cmd.Process.Signal(syscall.SIGCONT) // A stopped watchdog cannot exit.
+		}
+	}
+	c.killWatchdog()
 }
 
 // Done returns a channel that is closed when all processes of the command have ended.

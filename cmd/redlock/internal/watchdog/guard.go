@@ -8,12 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"net"
 	"os"
 	"os/exec"
 	"os/signal"
 	"runtime"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -26,26 +26,22 @@ import (
 // Name is the name of the watchdog in the process list. A program that is started with this name must call Main.
 const Name = "lease-watchdog"
 
-const (
-	tick  = 100 * time.Millisecond // The clock is checked this often, because timers stop while the machine is suspended.
-	sweep = 10 * time.Millisecond  // Processes that must end are checked this often at first.
-	tail  = time.Second            // Processes that outlast the command get this time to end by themselves.
-
-	never = time.Duration(math.MaxInt64 / 2)
-)
-
-// guard is the watchdog. Points of time are durations since boot.
+// guard is the watchdog.
 type guard struct {
-	lease time.Duration // The lease ends this long after a renewal.
-	grace time.Duration // SIGKILL follows SIGTERM by this time, unless the lease requires it sooner.
+	schedule
 
 	command process
 	result  *Result // result is nil until the command has ended.
 	lost    bool    // The command was told to end because the lease was not renewed.
+	stopped bool    // A planned stop began while the command ran.
 
-	validUntil time.Duration // The lease is valid until this time.
-	stopAt     time.Duration // At this time the command must end for a reason other than the lease.
-	warned     bool          // SIGTERM has been sent.
+	// terminated has the processes that got SIGTERM. The watchdog sends no second one, at which many programs abandon their work.
+	terminated map[int]bool
+	// SIGTERM goes to the processes that exist when it is due. Those that they start to clean up do not get it.
+	isLossHandled, areLeftoversHandled bool
+
+	// leftovers has the names of the processes that were signalled after the command had ended.
+	leftovers map[int]string
 }
 
 // Main runs the watchdog. It returns when all processes of the command have ended.
@@ -91,10 +87,14 @@ func run(args []string) error {
 	}
 	orders := make(chan order)
 	go receive(conn, orders)
-	g := &guard{lease: time.Duration(numbers[2]), grace: time.Duration(numbers[3]), validUntil: (<-orders).ValidUntil, stopAt: never}
+	g := &guard{terminated: make(map[int]bool), leftovers: make(map[int]string)}
+	g.schedule = schedule{
+		lease: time.Duration(numbers[2]), grace: time.Duration(numbers[3]),
+		validUntil: (<-orders).ValidUntil, stopAt: never, endedAt: never,
+	}
 
 	tell := json.NewEncoder(conn)
-	if warnAt, _ := g.deadlines(); sinceBoot() >= warnAt {
+	if sinceBoot() >= g.lossAt() {
 		// Too little of the lease is left, so the command does not start.
 		g.result = &Result{Code: 128 + int(syscall.SIGTERM), Signal: syscall.SIGTERM}
 		g.lost = true
@@ -102,7 +102,7 @@ func run(args []string) error {
 		_ = tell.Encode(report{Pid: g.command.pid, Group: g.command.group}) // If redlock has ended, receive closes orders.
 		g.watch(orders)
 	}
-	g.result.Lost = g.lost
+	g.result.Lost, g.result.Stopped, g.result.Leftovers = g.lost, g.stopped, g.leftovers
 	_ = tell.Encode(report{Result: g.result})
 	return conn.Close()
 }
@@ -151,9 +151,11 @@ func (g *guard) watch(orders <-chan order) {
 	signal.Notify(children, syscall.SIGCHLD)
 	for {
 		reap(g.ended)
-		if g.result != nil && g.signal(0) == 0 {
+		if g.result != nil && len(signalEach(g.family(), 0)) == 0 {
 			return
 		}
+		now := sinceBoot()
+		g.enforce(now)
 		select {
 		case o, ok := <-orders:
 			if !ok { // redlock is gone, so nobody renews the lease.
@@ -161,7 +163,7 @@ func (g *guard) watch(orders <-chan order) {
 			}
 			g.obey(o)
 		case <-children:
-		case <-time.After(g.enforce(sinceBoot())):
+		case <-time.After(g.pause(now)):
 		}
 	}
 }
@@ -173,9 +175,25 @@ func (g *guard) obey(o order) {
 	if o.Stop {
 		g.stopAt = min(g.stopAt, sinceBoot())
 	}
-	if o.Signal != 0 && g.result == nil {
+	if g.result != nil {
+		return
+	}
+	if o.Stop {
+		g.stopped = true
+		g.terminate([]process{g.command})
+	}
+	if o.Signal != 0 && !(o.HasReachedJob && g.isCommandInJob()) {
 		_ = syscall.Kill(g.command.pid, o.Signal)
 	}
+	if o.Signal == syscall.SIGTERM {
+		g.terminated[g.command.pid] = true
+	}
+}
+
+// isCommandInJob reports whether the command is still in the process group of redlock. A program such as timeout makes its own.
+func (g *guard) isCommandInJob() bool {
+	group, err := syscall.Getpgid(g.command.pid)
+	return err == nil && group == g.command.group && !g.command.leadsGroup()
 }
 
 // ended is called for every child that has ended: the command, or an adopted orphan.
@@ -187,70 +205,63 @@ func (g *guard) ended(pid int, status syscall.WaitStatus) {
 	if status.Signaled() {
 		g.result = &Result{Code: 128 + int(status.Signal()), Signal: status.Signal()}
 	}
-	g.stopAt, g.warned = min(g.stopAt, sinceBoot()+tail), false
+	g.endedAt = sinceBoot()
 }
 
-// enforce sends the signals that are due, and returns the time until the next check.
-func (g *guard) enforce(now time.Duration) time.Duration {
-	warnAt, killAt := g.deadlines()
-	switch {
-	case now >= killAt:
+// enforce sends the signals that are due.
+func (g *guard) enforce(now time.Duration) {
+	if killAt := g.killAt(); now >= killAt {
 		g.lost = g.lost || g.result == nil && killAt < g.stopAt+g.grace
 		// The group is killed first, because a busy machine needs time to list the processes.
 		if g.command.leadsGroup() && g.result == nil {
 			_ = syscall.Kill(-g.command.group, syscall.SIGKILL)
 		}
-		g.signal(syscall.SIGKILL)
-		return g.sweepAfter(now - killAt)
-	case now >= warnAt && !g.warned:
-		g.lost = g.lost || g.result == nil && warnAt < g.stopAt
-		g.warned = true
-		g.signal(syscall.SIGTERM)
-		g.signal(syscall.SIGCONT) // A stopped process handles SIGTERM only when it continues.
+		g.noteLeftovers(signalEach(g.family(), syscall.SIGKILL))
+		return
 	}
-	if g.result != nil {
-		return g.sweepAfter(now - warnAt + tail)
+	isLoss, areLeftoversDue := now >= g.lossAt(), now >= g.leftoversAt()
+	g.lost = g.lost || isLoss && g.result == nil && g.lossAt() < g.stopAt
+	if isLoss && !g.isLossHandled || areLeftoversDue && !g.areLeftoversHandled {
+		g.terminate(g.family())
 	}
-	if g.warned {
-		return min(killAt-now, tick)
-	}
-	return min(warnAt-now, tick)
+	g.isLossHandled, g.areLeftoversHandled = isLoss, areLeftoversDue
 }
 
-// sweepAfter returns the time until the next check for processes that should have ended. It grows with the delay, because checks are
-// expensive and some processes never end.
-func (g *guard) sweepAfter(late time.Duration) time.Duration { return min(max(sweep, late/10), tick) }
-
-// deadlines returns when SIGTERM and SIGKILL are due. The last tenth of the lease is reserved for the processes to end, even on a
-// busy machine.
-func (g *guard) deadlines() (warnAt, killAt time.Duration) {
-	return min(g.validUntil-g.lease/3, g.stopAt), min(g.validUntil-g.lease/10, g.stopAt+g.grace)
+// terminate sends SIGTERM to those of the processes that have not had it.
+func (g *guard) terminate(targets []process) {
+	targets = slices.DeleteFunc(targets, func(p process) bool { return g.terminated[p.pid] })
+	reached := signalEach(targets, syscall.SIGTERM)
+	signalEach(reached, syscall.SIGCONT) // A stopped process handles SIGTERM only when it continues.
+	for _, p := range reached {
+		g.terminated[p.pid] = true
+	}
+	g.noteLeftovers(reached)
 }
 
-func (g *guard) signal(sig syscall.Signal) int {
+func (g *guard) noteLeftovers(signalled []process) {
+	if g.result == nil {
+		return
+	}
+	for _, p := range signalled {
+		g.leftovers[p.pid] = p.name
+	}
+}
+
+// family returns the command and all processes that it started, as far as they still run.
+func (g *guard) family() []process {
 	all, err := processes()
-	if err != nil {
-		if g.result == nil {
-			_ = syscall.Kill(g.command.pid, sig)
-		}
-		return 0
-	}
-	if g.result != nil && !g.command.keepsNumber(all) {
+	switch {
+	case err != nil && g.result == nil:
+		return []process{g.command}
+	case err != nil:
+		return nil
+	case g.result != nil && !g.command.keepsNumber(all):
 		g.command = process{}
 	}
-	return signalFamily(all, g.command, sig)
+	return family(all, syscall.Getpid(), g.command)
 }
 
 func sinceBoot() time.Duration {
 	d, _ := boottime.Now().SinceBoot()
 	return d
-}
-
-// HasTerminal reports whether this process has a controlling terminal.
-func HasTerminal() bool {
-	tty, err := unix.Open("/dev/tty", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NOCTTY, 0)
-	if err == nil {
-		_ = unix.Close(tty)
-	}
-	return err == nil
 }

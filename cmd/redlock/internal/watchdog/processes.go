@@ -3,13 +3,17 @@
 package watchdog
 
 import (
-	"errors"
 	"slices"
 	"syscall"
 )
 
 // process is a process on this machine.
-type process struct{ pid, parent, group int }
+type process struct {
+	pid, parent, group int
+
+	name    string // name is that of the program. Its arguments could contain a password.
+	started int64  // started is a time in the unit of the system.
+}
 
 // leadsGroup reports whether p has a process group of its own.
 func (p process) leadsGroup() bool { return p.pid != 0 && p.pid == p.group }
@@ -21,20 +25,20 @@ func (p process) keepsNumber(all []process) bool {
 
 // family returns the processes that descend from root, without root itself, and the command, which may have lost its parent, with its
 // process group if that is its own.
-func family(all []process, root int, command process) (pids []int) {
-	children := make(map[int][]int)
+func family(all []process, root int, command process) (members []process) {
+	children := make(map[int][]process)
 	for _, p := range all {
-		children[p.parent] = append(children[p.parent], p.pid)
+		children[p.parent] = append(children[p.parent], p)
 	}
 	found := make(map[int]bool)
-	var add func(pid int)
-	add = func(pid int) {
-		if pid == root || found[pid] {
+	var add func(p process)
+	add = func(p process) {
+		if p.pid == root || found[p.pid] {
 			return
 		}
-		found[pid] = true
-		pids = append(pids, pid)
-		for _, child := range children[pid] {
+		found[p.pid] = true
+		members = append(members, p)
+		for _, child := range children[p.pid] {
 			add(child)
 		}
 	}
@@ -43,34 +47,24 @@ func family(all []process, root int, command process) (pids []int) {
 	}
 	for _, p := range all {
 		if p.group == command.group && (command.leadsGroup() || command.pid != 0 && p.pid == command.pid) {
-			add(p.pid)
+			add(p)
 		}
 	}
-	return pids
+	return members
 }
 
-// signalFamily sends sig to all processes that this process and the command started, and returns their number. It does not count
-// processes of other users, which it cannot signal.
-func signalFamily(all []process, command process, sig syscall.Signal) (n int) {
-	for _, pid := range family(all, syscall.Getpid(), command) {
-		if err := syscall.Kill(pid, sig); err == nil {
-			n++
-		}
-	}
-	return n
+// withoutOlderChildren removes the children of parent that started before a time. What descends from them is then no longer in the
+// family of parent.
+func withoutOlderChildren(all []process, parent int, than int64) []process {
+	return slices.DeleteFunc(all, func(p process) bool { return p.parent == parent && p.started < than })
 }
 
-// reap calls ended for every child that has ended.
-func reap(ended func(pid int, status syscall.WaitStatus)) {
-	for {
-		var status syscall.WaitStatus
-		pid, err := syscall.Wait4(-1, &status, syscall.WNOHANG, nil)
-		switch {
-		case errors.Is(err, syscall.EINTR):
-		case err != nil || pid == 0:
-			return
-		default:
-			ended(pid, status)
+// signalEach sends sig to the processes, and returns those that got it. It cannot signal processes of other users.
+func signalEach(targets []process, sig syscall.Signal) (reached []process) {
+	for _, p := range targets {
+		if syscall.Kill(p.pid, sig) == nil {
+			reached = append(reached, p)
 		}
 	}
+	return reached
 }

@@ -26,33 +26,55 @@ func processes() (all []process, err error) {
 		if err != nil {
 			continue
 		}
-		stat, err := os.ReadFile("/proc/" + name + "/stat")
-		if err != nil {
-			continue // The process has ended.
-		}
-		if p, ok := parseStat(pid, stat); ok {
+		if p, ok := readProcess(pid); ok {
 			all = append(all, p)
 		}
 	}
 	return all, nil
 }
 
+// readProcess returns false for a process that has ended.
+func readProcess(pid int) (p process, ok bool) {
+	stat, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
+	if err != nil {
+		return p, false
+	}
+	return parseStat(pid, stat)
+}
+
+// startOf returns when a process started, or 0.
+func startOf(pid int) int64 {
+	p, _ := readProcess(pid)
+	return p.started
+}
+
 // parseStat reads "pid (name) state parent group ...". The name may contain anything. It returns false for a process that has
 // ended, but has not been reaped.
 func parseStat(pid int, stat []byte) (p process, ok bool) {
-	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
-	threads := 0
-	if len(fields) > 17 { // Field 17 is the number of threads.
-		threads, _ = strconv.Atoi(string(fields[17]))
-	}
-	// A process is in state Z as soon as its first thread has ended, although other threads may still run.
-	if len(fields) < 3 || fields[0][0] == 'X' || fields[0][0] == 'Z' && threads <= 1 {
+	const parent, group, threads, started = 1, 2, 17, 19 // These are positions among the fields after the name.
+	nameStart, nameEnd := bytes.IndexByte(stat, '(')+1, bytes.LastIndexByte(stat, ')')
+	if nameEnd < nameStart {
 		return p, false
 	}
-	parent, _ := strconv.Atoi(string(fields[1]))
-	group, _ := strconv.Atoi(string(fields[2]))
-	return process{pid, parent, group}, true
+	fields := bytes.Fields(stat[nameEnd+1:])
+	number := func(field int) (n int64) {
+		if field < len(fields) {
+			n, _ = strconv.ParseInt(string(fields[field]), 10, 64)
+		}
+		return n
+	}
+	// A process is in state Z as soon as its first thread has ended, although other threads may still run.
+	if len(fields) < 3 || fields[0][0] == 'X' || fields[0][0] == 'Z' && number(threads) <= 1 {
+		return p, false
+	}
+	return process{
+		pid: pid, parent: int(number(parent)), group: int(number(group)),
+		name: string(stat[nameStart:nameEnd]), started: number(started),
+	}, true
 }
+
+// LastSignal is the highest number of a signal.
+const LastSignal = syscall.Signal(64)
 
 // adopts says that adoptOrphans works: all processes of a command then descend from this one, even if their parents have ended.
 const adopts = true

@@ -3,17 +3,31 @@
 package watchdog
 
 import (
+	"os"
 	"os/exec"
 	"reflect"
 	"slices"
 	"syscall"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	if os.Args[0] == Name {
+		Main()
+		return
+	}
+	goleak.VerifyTestMain(m)
+}
+
+func pidsOf(processes []process) (pids []int) {
+	for _, p := range processes {
+		pids = append(pids, p.pid)
+	}
+	slices.Sort(pids)
+	return pids
+}
 
 func TestFamilyHasDescendantsAndTheCommandWithItsOwnGroup(t *testing.T) {
 	all := []process{
@@ -34,7 +48,7 @@ func TestFamilyHasDescendantsAndTheCommandWithItsOwnGroup(t *testing.T) {
 		{pid: 20, group: 10}: {11, 12, 20, 21}, // it is in the root's group, and its watchdog has ended
 		{pid: 20, group: 30}: {11, 12},         // it has ended, and another process has its number
 	} {
-		if got := slices.Sorted(slices.Values(family(all, 10, command))); !reflect.DeepEqual(got, want) {
+		if got := pidsOf(family(all, 10, command)); !reflect.DeepEqual(got, want) {
 			t.Errorf("command %+v: %v, want %v", command, got, want)
 		}
 	}
@@ -66,24 +80,23 @@ func TestProcessesListsAChild(t *testing.T) {
 	}
 	defer func() { _ = cmd.Process.Kill(); _ = cmd.Wait() }()
 	all, err := processes()
-	if want := (process{cmd.Process.Pid, syscall.Getpid(), cmd.Process.Pid}); !slices.Contains(all, want) {
-		t.Errorf("%v is not among them: %v, %v", want, all, err)
+	pid := cmd.Process.Pid
+	isChild := func(p process) bool {
+		return p.pid == pid && p.parent == syscall.Getpid() && p.group == pid && p.started == startOf(pid)
+	}
+	if !slices.ContainsFunc(all, isChild) {
+		t.Errorf("%v is not among them: %v, %v", pid, all, err)
 	}
 }
 
-func TestDeadlines(t *testing.T) {
-	const s = time.Second
-	for name, c := range map[string]struct {
-		g            guard
-		warn, killed time.Duration
-	}{
-		"ByTheLease":           {guard{lease: 30 * s, grace: 5 * s, validUntil: 100 * s, stopAt: never}, 90 * s, 97 * s},
-		"ByStop":               {guard{lease: 30 * s, grace: 5 * s, validUntil: 100 * s, stopAt: 80 * s}, 80 * s, 85 * s},
-		"ByStopWithLongGrace":  {guard{lease: 30 * s, grace: 60 * s, validUntil: 100 * s, stopAt: 80 * s}, 80 * s, 97 * s},
-		"WithoutALeaseAnyMore": {guard{lease: 30 * s, grace: 60 * s, stopAt: 80 * s}, -10 * s, -3 * s},
-	} {
-		if warn, killed := c.g.deadlines(); warn != c.warn || killed != c.killed {
-			t.Errorf("%s: %v and %v, want %v and %v", name, warn, killed, c.warn, c.killed)
-		}
+func TestOnlyChildrenThatAreOlderThanTheWatchdogAreSpared(t *testing.T) {
+	all := []process{
+		{pid: 11, parent: 10, group: 10, started: 4}, // a proxy
+		{pid: 12, parent: 11, group: 10, started: 9}, // which has a young child
+		{pid: 13, parent: 10, group: 13, started: 5}, // as old as the watchdog
+		{pid: 14, parent: 13, group: 13, started: 6},
+	}
+	if got := pidsOf(family(withoutOlderChildren(all, 10, 5), 10, process{})); !slices.Equal(got, []int{13, 14}) {
+		t.Errorf("%v are killed", got)
 	}
 }

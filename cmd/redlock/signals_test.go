@@ -1,0 +1,67 @@
+//go:build linux || darwin
+
+package main
+
+import (
+	"context"
+	"os"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/watchdog"
+)
+
+func TestRunExitsOnlyIfASignalHasStoppedTheCommand(t *testing.T) {
+	stopped := watchdog.Result{Code: 143, Stopped: true}
+	for name, c := range map[string]struct {
+		sig        syscall.Signal
+		inTerminal bool
+		ago        time.Duration
+		result     watchdog.Result
+		want       bool
+	}{
+		"SIGTERMAndAStepDown":     {sig: syscall.SIGTERM, ago: time.Hour, result: stopped, want: true},
+		"SIGINTAndAStepDown":      {sig: syscall.SIGINT, result: stopped, want: true},
+		"CtrlC":                   {sig: syscall.SIGINT, inTerminal: true, ago: time.Hour, want: true},
+		"CtrlCAndAStepDown":       {sig: syscall.SIGINT, inTerminal: true, result: stopped},
+		"SIGQUIT":                 {sig: syscall.SIGQUIT, want: true},
+		"SIGQUITLongAgo":          {sig: syscall.SIGQUIT, ago: time.Hour},
+		"SIGQUITAndALoss":         {sig: syscall.SIGQUIT, result: watchdog.Result{Code: 137, Lost: true}},
+		"SIGWINCH":                {sig: syscall.SIGWINCH, want: true},
+		"SIGWINCHAndACrash":       {sig: syscall.SIGWINCH, result: watchdog.Result{Code: 1}},
+		"Resize":                  {sig: syscall.SIGWINCH, inTerminal: true},
+		"Reload":                  {sig: syscall.SIGHUP},
+		"HangUp":                  {sig: syscall.SIGHUP, inTerminal: true, want: true},
+		"SignalThatEndsACommand":  {sig: syscall.SIGALRM, result: watchdog.Result{Code: 128 + int(syscall.SIGALRM)}, want: true},
+		"SignalFromSomewhereElse": {sig: syscall.SIGALRM, result: watchdog.Result{Code: 137}},
+	} {
+		now, passed := time.Now(), newPassedSignals(c.inTerminal)
+		passed.add(c.sig, c.inTerminal, now.Add(-c.ago))
+		if got := passed.meanExit(c.result, now); got != c.want {
+			t.Errorf("%s: redlock exits: %v", name, got)
+		}
+	}
+}
+
+func TestSignalThatNoCommandHasReadEndsRedlock(t *testing.T) {
+	ctx, cancel := context.WithCancelCause(t.Context())
+	defer cancel(nil)
+	router, signals := &signalRouter{cancel: cancel}, make(chan os.Signal, 2)
+	restore := router.divert(signals)
+	signals <- syscall.SIGUSR1
+	if router.route(syscall.SIGTERM); ctx.Err() != nil {
+		t.Fatal("a signal for the command has ended the context")
+	}
+	if restore(); exitCode(context.Cause(ctx)) != 128+int(syscall.SIGTERM) {
+		t.Errorf("the cause is %v", context.Cause(ctx))
+	}
+}
+
+func TestCommandThatEndsInTimeDoesNotFailForItsLeftovers(t *testing.T) {
+	o := runOptions{timeLimit: time.Hour}
+	result := watchdog.Result{Leftovers: map[int]string{7: "sleep"}}
+	if end := o.endingOf(result, newPassedSignals(false), true, time.Now()); end.Code != 0 || !end.counts() {
+		t.Errorf("the run ends with %+v", end)
+	}
+}
