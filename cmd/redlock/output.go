@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"unicode"
 
 	"github.com/spf13/cobra"
@@ -44,9 +43,10 @@ func (o *output) write(w io.Writer, v any, table func(w io.Writer, wide bool)) e
 		}
 		return writeYAML(w, object)
 	default:
-		t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-		table(t, o.format == "wide")
-		return t.Flush()
+		var text strings.Builder
+		table(&text, o.format == "wide")
+		_, err := io.WriteString(w, align(text.String()))
+		return err
 	}
 }
 
