@@ -59,12 +59,12 @@ type request func(context.Context, target) (outcome string, err error)
 func (g *globals) withJob(send request, cmd *cobra.Command) *cobra.Command {
 	cmd.Args, cmd.ValidArgsFunction = cobra.ExactArgs(1), g.completeJob
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, keys, err := g.openFor(cmd.Context(), args[0])
+		c, n, err := g.openFor(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
 		defer c.Close()
-		t := target{namespace: g.namespace, name: args[0], keys: keys, manager: c.Manager}
+		t := target{namespace: n.Namespace, name: n.Name, keys: n.Keys(), manager: c.Manager}
 		if err := t.read(cmd.Context()); err != nil {
 			return err
 		}

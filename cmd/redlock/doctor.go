@@ -66,11 +66,9 @@ For OrLease it has "orLease", and "carriesLeader" if that is true.`,
 				return usageError(fmt.Errorf("--samples is %d: it must be at least 1, and at most %d", options.Samples, maxSamples))
 			}
 			if len(args) > 0 {
-				k, err := candidate.NewKeys(g.namespace, args[0])
-				if err != nil {
+				if _, err := candidate.NewKeys(g.namespace, args[0]); err != nil {
 					return usageError(err)
 				}
-				options.Keys = &k
 			}
 			c, err := g.open(cmd.Context())
 			if err != nil {
@@ -80,7 +78,13 @@ For OrLease it has "orLease", and "carriesLeader" if that is true.`,
 			if options.AddressTTL, err = time.ParseDuration(cmd.Flag("address-ttl").Value.String()); err != nil {
 				return err
 			}
-			options.OrLease = areAllOrLease(cmd.Context(), c, g.namespace, args)
+			var named *scan.Name
+			if len(args) > 0 {
+				n := g.find(cmd.Context(), c, args[0])
+				keys := n.Keys()
+				named, options.Keys = &n, &keys
+			}
+			options.OrLease = areAllOrLease(cmd.Context(), c, named)
 			release := catchClosedPipes() // A closed pipe must not end the process before the trial has removed its keys.
 			report := doctor.Examine(cmd.Context(), c, options)
 			release()
@@ -100,11 +104,11 @@ For OrLease it has "orLease", and "carriesLeader" if that is true.`,
 }
 
 // areAllOrLease reports whether a Kubernetes Lease decides the named election, or without a name every election in this Redis.
-func areAllOrLease(ctx context.Context, c *conn.Connection, namespace string, names []string) bool {
+func areAllOrLease(ctx context.Context, c *conn.Connection, named *scan.Name) bool {
 	ctx, cancel := context.WithTimeout(ctx, maxScanTime)
 	defer cancel()
-	if len(names) > 0 {
-		return orlease.Read(ctx, c.Manager, scan.Name{Namespace: namespace, Name: names[0]}).Decides()
+	if named != nil {
+		return orlease.Read(ctx, c.Manager, *named).Decides()
 	}
 	hasAny := false
 	err := scan.Find(ctx, c.Nodes[0].Client, scan.All, func(n scan.Name, _ scan.Kind) {

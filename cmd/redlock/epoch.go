@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/locate"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/wire"
 )
@@ -51,18 +53,31 @@ is 69: repeat the command when the node is back. That is always safe.`,
 			if floor >= math.MaxInt64 {
 				return usageError(fmt.Errorf("--raise is %d: it must be below %d, the highest epoch", floor, int64(math.MaxInt64)))
 			}
-			c, keys, err := g.openFor(cmd.Context(), args[0])
+			c, n, err := g.openFor(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
 			defer c.Close()
-			counters, err := g.raiseCounters(cmd.Context(), c.Nodes, keys, floor)
+			if floor > 0 && n.Name == args[0] {
+				g.warnOfLostNamespace(cmd.Context(), c, n)
+			}
+			counters, err := g.raiseCounters(cmd.Context(), c.Nodes, n.Keys(), floor)
 			return errors.Join(err, o.write(cmd.OutOrStdout(), counters, func(w io.Writer, _ bool) { writeCounters(w, counters) }))
 		},
 	}
 	o.addTo(cmd)
 	cmd.Flags().Uint64Var(&floor, "raise", 0, "raise the counter to this `number` where it is lower")
 	return cmd
+}
+
+// warnOfLostNamespace warns if n may mean namespace/name. A Redis that has lost its counters cannot tell.
+func (g *globals) warnOfLostNamespace(ctx context.Context, c *conn.Connection, n scan.Name) {
+	if _, ok := locate.Split(n); !ok {
+		return
+	}
+	if epoch, err := n.Keys().LastEpoch(ctx, c.Manager); err == nil && epoch == 0 {
+		g.warn(fmt.Sprintf("Redis does not know %q, so all of it counts as the name: if it begins with a namespace, repeat this with -n", n.Name))
+	}
 }
 
 // raiseCounters returns an entry for each node, even if it returns an error. With a floor of 0 it only reads.

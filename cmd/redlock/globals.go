@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/locate"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
@@ -109,12 +111,19 @@ func (g *globals) warn(text string) {
 	_ = logr.ToSlogHandler(g.log).Handle(context.Background(), slog.NewRecord(time.Now(), slog.LevelWarn, text, 0))
 }
 
-// openFor is open for a command that takes one name, whose keys it checks first.
-func (g *globals) openFor(ctx context.Context, name string) (*conn.Connection, candidate.Keys, error) {
-	keys, err := candidate.NewKeys(g.namespace, name)
-	if err != nil {
-		return nil, keys, usageError(err)
+// openFor is open for a command that takes one name. It checks the name first, and returns what find makes of it.
+func (g *globals) openFor(ctx context.Context, name string) (*conn.Connection, scan.Name, error) {
+	if _, err := candidate.NewKeys(g.namespace, name); err != nil {
+		return nil, scan.Name{}, usageError(err)
 	}
 	c, err := g.open(ctx)
-	return c, keys, err
+	if err != nil {
+		return nil, scan.Name{}, err
+	}
+	return c, g.find(ctx, c, name), nil
+}
+
+// find returns the election or job that an argument names. The argument may include the namespace, as in alerts and logs.
+func (g *globals) find(ctx context.Context, c *conn.Connection, name string) scan.Name {
+	return locate.Find(ctx, c.Manager, c.Nodes, scan.Name{Namespace: g.namespace, Name: name})
 }

@@ -50,16 +50,15 @@ For an unknown name the exit code is 0, and JSON and YAML print an empty list.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completeName,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			_, err := candidate.NewKeys(g.namespace, args[0])
-			if err = cmp.Or(err, o.validate()); err != nil {
-				return usageError(err)
+			if err := o.validate(); err != nil {
+				return err
 			}
-			c, err := g.open(cmd.Context())
+			c, n, err := g.openFor(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
 			defer c.Close()
-			return showHistory(cmd, o, c.Manager, scan.Name{Namespace: g.namespace, Name: args[0]})
+			return showHistory(cmd, o, c.Manager, n)
 		},
 	}
 	o.addTo(cmd)

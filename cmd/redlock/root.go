@@ -14,6 +14,10 @@ import (
 
 const rootHelp = `Run a command on one machine at a time, and see who leads.
 
+A subcommand that looks at or controls an election or a job also takes its NAME as alerts and logs
+print it. "shop/orders" means "orders -n shop", unless an election has that very name, or another
+namespace is set. run and sidecar take NAME as it is.
+
 You can also set the shared flags, and those of run, sidecar and ui, as environment variables
 or in a configuration file. For --password-file FILE, set REDLOCK_PASSWORD_FILE=FILE, or write the
 line "password-file: FILE". Flags override variables, and variables override the file.

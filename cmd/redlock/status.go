@@ -79,7 +79,7 @@ func newStatusCommand(g *globals) *cobra.Command {
 			defer r.close()
 			switch {
 			case len(args) == 1:
-				return r.showOne(cmd, o, scan.Name{Namespace: g.namespace, Name: args[0]})
+				return r.showOne(cmd, o, g.find(cmd.Context(), r.Connection, args[0]))
 			case all:
 				return r.showList(cmd, o, scan.All)
 			default:

@@ -27,7 +27,8 @@ func newStepDownCommand(g *globals) *cobra.Command {
 
 The leader learns of the request with its next renewal, within about two seconds. It ends its
 work, releases the lease, and waits for a moment so that another candidate can lead. The
-command of redlock run gets SIGTERM, and SIGKILL after --grace.
+command of redlock run gets SIGTERM, and the processes that it leaves behind get it next. After
+--grace, all get SIGKILL.
 
 A leader whose priority is higher than that of the next one takes the lease back after a lease
 duration, 15s by default. The command says so. To prevent that, name the next leader with --to:
@@ -56,7 +57,8 @@ The Redis user must be allowed to write the lease.`,
 				return err
 			}
 			defer r.close()
-			leader, err := r.read(cmd.Context(), g.namespace, args[0])
+			n := g.find(cmd.Context(), r.Connection, args[0])
+			leader, err := r.read(cmd.Context(), n.Namespace, n.Name)
 			if err != nil {
 				return err
 			}
@@ -75,7 +77,7 @@ The Redis user must be allowed to write the lease.`,
 			if to != "" {
 				vacancy += time.Duration(leader.Lease) * 2 / 3 // The wait covers the reservation, and the next attempt of the others.
 			}
-			switch err := election.RequestHandover(cmd.Context(), r.Manager, g.namespace, args[0], to); {
+			switch err := election.RequestHandover(cmd.Context(), r.Manager, n.Namespace, n.Name, to); {
 			case errors.Is(err, redlock.ErrBareLease):
 				return exitError{err, exitNoElection}
 			case err != nil:
@@ -83,13 +85,13 @@ The Redis user must be allowed to write the lease.`,
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), maxWait)
 			defer cancel()
-			next, err := awaitHandover(ctx, election.Watch(ctx, r.Manager, g.namespace, args[0]), leader, vacancy)
+			next, err := awaitHandover(ctx, election.Watch(ctx, r.Manager, n.Namespace, n.Name), leader, vacancy)
 			if errors.Is(err, context.DeadlineExceeded) {
 				return fmt.Errorf("%s still leads after %v: its work has not ended, or its version cannot be asked to step down",
 					leader.Identity, maxWait)
 			}
 			if err == nil && next.Identity == "" { // Watch also reports nobody when it has lost Redis.
-				_, err = candidate.Read(cmd.Context(), r.Manager, candidate.KeysOf(g.namespace, args[0]))
+				_, err = candidate.Read(cmd.Context(), r.Manager, n.Keys())
 			}
 			if err != nil {
 				return err

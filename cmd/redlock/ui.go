@@ -7,11 +7,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/ui"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/web"
 )
 
 func newUICommand(g *globals) *cobra.Command {
 	var listen string
 	var all bool
+	var allowed []string
 	cmd := &cobra.Command{
 		Use:   "ui [NAME...]",
 		Short: "Show the elections and jobs of a namespace on a web page",
@@ -23,16 +25,22 @@ Without a NAME it shows all jobs, and all elections that have had a leader. For 
 the right to SCAN. The command scans all keys of the server repeatedly, for at most a twentieth of the time.
 
 Open the page with the machine's IP address or as localhost. Other host names are refused, so that other
-web sites cannot read the page. It has no login: use a proxy with one to show it to others.`,
+web sites cannot read the page. It has no login: use a proxy with one to show it to others. If the proxy
+keeps the header Host, as an Ingress does, give the page's host name to --allow-host.`,
 		Example: `  redlock ui -n prod
-  redlock ui -n prod billing nightly --listen 127.0.0.1:9000`,
+  redlock ui -n prod billing nightly --listen 127.0.0.1:9000
+  redlock ui -A --listen :8080 --allow-host redlock.example.com`,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			hosts, err := web.ParseHosts(allowed)
+			if err != nil {
+				return usageError(fmt.Errorf("--allow-host %w", err))
+			}
 			c, err := g.redis.OpenWithoutPing(g.log) // The page says which nodes do not answer.
 			if err != nil {
 				return usageError(err)
 			}
 			defer c.Close()
-			u, err := ui.New(ui.Config{Manager: c.Manager, Nodes: c.Nodes, Namespace: g.namespace, Names: args, AllNamespaces: all})
+			u, err := ui.New(ui.Config{Manager: c.Manager, Nodes: c.Nodes, Namespace: g.namespace, Names: args, AllNamespaces: all, Hosts: hosts})
 			if err != nil {
 				return usageError(err)
 			}
@@ -40,11 +48,13 @@ web sites cannot read the page. It has no login: use a proxy with one to show it
 			if err != nil {
 				return fmt.Errorf("--listen is %q: %w", listen, err)
 			}
+			defer reapInContainer()()
 			g.log.Info("Serving", "address", l.Addr().String())
 			return u.Run(cmd.Context(), l)
 		},
 	}
 	cmd.Flags().BoolVarP(&all, "all-namespaces", "A", false, "show all namespaces")
 	cmd.Flags().StringVar(&listen, "listen", "127.0.0.1:8080", "`address` to serve at")
+	cmd.Flags().StringArrayVar(&allowed, "allow-host", nil, "host `names` under which the page is served, beside localhost and IP addresses")
 	return cmd
 }

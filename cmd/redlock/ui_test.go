@@ -3,9 +3,13 @@ package main
 import (
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -27,4 +31,27 @@ func TestUIServesItsPage(t *testing.T) {
 	if code := interrupt(); code != exitOK {
 		t.Errorf("interrupted: exit code %d", code)
 	}
+}
+
+func TestUIBehindAProxyServesOnlyTheAllowedHosts(t *testing.T) {
+	redis := "--redis=" + redistest.Single(t)
+	for _, bad := range []string{"https://redlock.example.com", "*.example.com", "redlock.example.com/ui", "--listen"} {
+		wantFailure(t, []string{"ui", redis, "--allow-host", bad}, exitUsage, "--allow-host is \""+bad)
+	}
+	hosts := []string{"localhost", "redlock.example.com", "Redlock.example.com:8443", "second.example", "a.redlock.example.com", "other.example"}
+	for flag, served := range map[string]int{"--allow-host=": 1, "--allow-host=REDLOCK.example.com, second.example:443": 4} {
+		address, _ := serve(t, "ui", redis, flag)
+		target, err := url.Parse(address)
+		must.Succeed(t, err)
+		proxy := httputil.NewSingleHostReverseProxy(target) // It keeps the header Host.
+		for i, host := range hosts {
+			w := httptest.NewRecorder()
+			proxy.ServeHTTP(w, httptest.NewRequest("GET", "http://"+host+"/", nil))
+			isRefused := w.Code == http.StatusMisdirectedRequest && strings.Contains(w.Body.String(), "--allow-host")
+			if i < served && w.Code != http.StatusOK || i >= served && !isRefused {
+				t.Errorf("with %s, %s gets %d: %.100s", flag, host, w.Code, w.Body)
+			}
+		}
+	}
+	http.DefaultClient.CloseIdleConnections()
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/orlease"
-	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -39,19 +38,20 @@ redlock status.`,
 			if !ok {
 				return usageError(fmt.Errorf("--output is %q: it can be text or json", format))
 			}
-			c, keys, err := g.openFor(cmd.Context(), args[0])
+			c, n, err := g.openFor(cmd.Context(), args[0])
 			if err != nil {
 				return err
 			}
 			defer c.Close()
+			keys := n.Keys()
 			if err := refuseOtherType(cmd.Context(), c.Manager, keys); err != nil {
 				return err
 			}
 			// An unknown name gives only a note, because the election or job may still begin.
 			if kind, err := job.KindOf(cmd.Context(), c.Manager, keys); err == nil && kind == 0 {
-				fmt.Fprint(cmd.ErrOrStderr(), unknownNameLine(g.namespace, args[0]))
+				fmt.Fprint(cmd.ErrOrStderr(), unknownNameLine(n.Namespace, n.Name))
 			}
-			w := watcher{manager: c.Manager, keys: keys, name: scan.Name{Namespace: g.namespace, Name: args[0]}}
+			w := watcher{manager: c.Manager, keys: keys, name: n}
 			return w.follow(cmd.Context(), func(next change) error { return show(cmd.OutOrStdout(), next) })
 		},
 	}

@@ -12,6 +12,8 @@ import (
 	"sync"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
 // All stands for all namespaces. None can have this name.
@@ -19,6 +21,9 @@ const All = "/"
 
 // Name identifies an election, a job, or a group of shards.
 type Name struct{ Namespace, Name string }
+
+// Keys returns the keys of n.
+func (n Name) Keys() candidate.Keys { return candidate.KeysOf(n.Namespace, n.Name) }
 
 // Shard returns the group to which n would belong as a shard, and its number, or n and -1.
 func (n Name) Shard() (group Name, number int) {

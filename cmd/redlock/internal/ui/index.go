@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/locate"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/internal/backoff"
 )
@@ -18,7 +19,7 @@ const (
 	maxElections = 1000
 )
 
-// index has the names that the page shows. It never removes one. It is safe for concurrent use.
+// index has the names that the page shows. Only locateNames removes one. It is safe for concurrent use.
 type index struct {
 	cfg Config
 
@@ -55,9 +56,24 @@ func (x *index) read() (found map[scan.Name]scan.Kind, problem string) {
 	return maps.Clone(x.found), problem
 }
 
+// locateNames replaces each of Config.Names that includes its namespace with the name that Redis knows.
+func (x *index) locateNames(ctx context.Context) {
+	for _, name := range x.cfg.Names {
+		given := scan.Name{Namespace: x.cfg.Namespace, Name: name}
+		known := locate.Find(ctx, x.cfg.Manager, x.cfg.Nodes, given)
+		x.mu.Lock()
+		if kind := x.found[given]; known != given && kind != 0 {
+			x.found[known] |= kind
+			delete(x.found, given)
+		}
+		x.mu.Unlock()
+	}
+}
+
 // search scans the nodes until ctx ends, unless Config.Names is set. It calls searched after each time.
 func (x *index) search(ctx context.Context, searched func()) {
 	defer searched()
+	x.locateNames(ctx)
 	for len(x.cfg.Names) == 0 && ctx.Err() == nil {
 		began := time.Now()
 		problem, answered, elsewhere := "", 0, make(map[scan.Name]scan.Kind)

@@ -190,7 +190,7 @@ func (s *survey) readHistory(ctx context.Context, n scan.Name, e Election) ([]el
 
 func (s *survey) readElection(ctx context.Context, n scan.Name, kind scan.Kind) Election {
 	e, keys := Election{Name: n.Name}, candidate.KeysOf(n.Namespace, n.Name)
-	if s.cfg.AllNamespaces {
+	if s.cfg.AllNamespaces || n.Namespace != s.cfg.Namespace {
 		e.Name = n.Namespace + "/" + n.Name
 	}
 	h, err := candidate.Read(ctx, s.cfg.Manager, keys)

@@ -27,6 +27,9 @@ type Config struct {
 	Namespace     string
 	Names         []string
 	AllNamespaces bool
+
+	// Hosts are the names under which the page is served, beside localhost and IP addresses.
+	Hosts web.Hosts
 }
 
 // UI is a page and its server.
@@ -60,13 +63,13 @@ func (u *UI) Run(ctx context.Context, l net.Listener) error {
 	defer stop()
 	var group sync.WaitGroup
 	group.Go(func() { s.run(ctx) })
-	err = web.Serve(ctx, l, handler(s.log))
+	err = web.Serve(ctx, l, handler(s.log, u.cfg.Hosts))
 	stop()
 	group.Wait()
 	return err
 }
 
-func handler(l *log) http.Handler {
+func handler(l *log, hosts web.Hosts) http.Handler {
 	page, err := fs.Sub(files, "page")
 	if err != nil {
 		panic(err) // The folder is embedded, so Sub cannot fail.
@@ -74,7 +77,7 @@ func handler(l *log) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /", http.FileServerFS(page))
 	mux.HandleFunc("GET /events", l.serve)
-	return web.RequireLocalName(guard(mux))
+	return hosts.Require("; to allow that name, start redlock ui with --allow-host", guard(mux))
 }
 
 // guard sets headers so that the browser runs only the page's own script, and does not turn text into markup.

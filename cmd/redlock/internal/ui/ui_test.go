@@ -73,7 +73,7 @@ func TestHistoryHasTheTermsThatWereSeen(t *testing.T) {
 }
 
 func TestPageIsClosedToOtherSites(t *testing.T) {
-	h := handler(newLog())
+	h := handler(newLog(), nil)
 	for _, path := range []string{"/", "/events", "/page.js"} {
 		r := httptest.NewRequest("GET", path, nil)
 		r.Host = "evil.example"

@@ -40,32 +40,6 @@ func Serve(ctx context.Context, l net.Listener, handler http.Handler) error {
 	return err
 }
 
-// RequireLocalName refuses requests whose Host is not an IP address or localhost. This prevents DNS rebinding: another web site can
-// make its domain name point to this machine to read the answers, but cannot change the Host that the browser sends.
-func RequireLocalName(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !isLocalName(r.Host) {
-			http.Error(w, "use an IP address or localhost, not "+r.Host, http.StatusMisdirectedRequest)
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
-}
-
-func isLocalName(hostport string) bool {
-	host := hostport
-	if h, _, err := net.SplitHostPort(hostport); err == nil {
-		host = h
-	} else if n := len(host); n > 1 && host[0] == '[' && host[n-1] == ']' {
-		host = host[1 : n-1]
-	}
-	if host == "localhost" {
-		return true
-	}
-	_, err := netip.ParseAddr(host)
-	return err == nil
-}
-
 // IsLocal reports whether a request comes from this machine or Pod, over the loopback interface. Both addresses must be loopback
 // addresses: in an Istio mesh, requests from other Pods come from 127.0.0.6, to the address of this Pod.
 func IsLocal(r *http.Request) bool {
