@@ -16,7 +16,7 @@ export GORACE ?= atexit_sleep_ms=0
 # miniredis makes a new interpreter for each call of a script.
 test test-long test-versions test-servers sim mutants: export GOGC ?= 400
 
-TAGS := long,model,envtest,kind,kubelet,chaos,servers,kvrocks,compat,tutorial
+TAGS := long,model,envtest,kind,kubelet,chaos,servers,kvrocks,compat,tutorial,container
 # `make test` runs the packages of the product, and `make test-long` all others.
 SUITES  = $(shell GOWORK=off $(GO) list ./test/... ./hack/... ./internal/testkit/...)
 PRODUCT = $(filter-out $(SUITES),$(shell GOWORK=off $(GO) list ./...))
@@ -53,7 +53,7 @@ test: redis-server c-compiler ## the quick tests of every product package, with 
 	@set -e; for module in $(filter integrations/%,$(NESTED)); do $(GO) -C $$module test $(USUAL) $(RACE) $(TESTFLAGS) ./...; done
 
 .PHONY: test-long
-test-long: redis-server prometheus sqlite3 interpreters ## the tests with the build tag long, which need other programs or much time, and the suites in test/
+test-long: redis-server prometheus sqlite3 interpreters tini ## the tests with the build tag long, which need other programs or much time, and the suites in test/
 	@GO="$(GO)" hack/test-long.sh $(USUAL) $(TESTFLAGS)
 	$(GO) test -tags long $(USUAL) -p 2 $(TESTFLAGS) $(SUITES)
 	$(GO) -C examples/cron test $(USUAL) $(TESTFLAGS) ./...
@@ -96,6 +96,10 @@ chromium: ## the same for a browser
 sqlite3: ## the same for sqlite3, which examples/run uses
 	@hack/ensure.sh sqlite3 sqlite3
 
+.PHONY: tini
+tini: ## the same on Linux for tini, the control in the tests of redlock run
+	@[ "$$(uname)" != Linux ] || hack/ensure.sh tini tini
+
 .PHONY: haproxy
 haproxy: ## the same for HAProxy, which the failovers use
 	@hack/ensure.sh haproxy haproxy
@@ -105,7 +109,7 @@ c-compiler: ## the same for a C compiler, which the race detector needs, except 
 	@[ "$$($(GO) env GOOS)" = darwin ] || hack/ensure.sh $(firstword $(shell $(GO) env CC)) gcc libc6-dev
 
 .PHONY: cover
-cover: redis-server prometheus sqlite3 interpreters ## statement coverage of all tests together; leaves cover.out
+cover: redis-server prometheus sqlite3 interpreters tini ## statement coverage of all tests together; leaves cover.out
 	$(GO) test -tags long -timeout 9m -p 2 -coverpkg=./... -coverprofile=cover.out ./...
 	@$(GO) tool cover -func=cover.out | tail -n 1
 	@echo "line by line: go tool cover -html=cover.out"
@@ -146,6 +150,10 @@ chaos: redis-server c-compiler ## kill, freeze, throttle and disconnect real pro
 .PHONY: test-servers
 test-servers: redis-server c-compiler ## leases and elections on Redis 8.8, Valkey 9.1 and Kvrocks; over TLS, on Cluster and Sentinel while they fail over, with unusual clients
 	@GO="$(GO)" hack/test-servers.sh $(TESTFLAGS)
+
+.PHONY: test-container
+test-container: redis-server tini ## the command as the first process of a PID namespace; Linux, as root or with the right to make a user namespace
+	$(GO) test -tags container -vet=off ./cmd/redlock -count=1 -timeout 15m -run '^TestContainer' $(TESTFLAGS)
 
 .PHONY: test-ui
 test-ui: redis-server chromium ## the page of redlock ui in a real browser

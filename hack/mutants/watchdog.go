@@ -1,0 +1,16 @@
+package main
+
+const watchdog = "cmd/redlock/internal/watchdog"
+
+// watchdogMutants let a process of redlock run outlive its lease.
+var watchdogMutants = []mutant{
+	{"the watchdog kills after the end of the lease", watchdog + ".TestNoProcessOutlivesTheLease", watchdog + "/schedule.go", []string{
+		"s.validUntil-s.lease/10",
+		"s.validUntil+s.lease/10"}},
+	{"the watchdog adopts no orphans", watchdog + ".TestNoProcessOutlivesTheLease", watchdog + "/guard.go", []string{
+		"	err := adoptOrphans()\n",
+		"	var err error\n"}},
+	{"the orphans of a killed watchdog are spared", watchdog + ".TestKillEndsTheProcessesOfTheCommandAndNoOthers", watchdog + "/processes.go", []string{
+		" && p.started < than",
+		""}},
+}
