@@ -5,6 +5,8 @@ package main
 import (
 	"fmt"
 	"os"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -19,7 +21,15 @@ func runInShell(t *testing.T, flags, command string) (s *shell, stepDown func())
 	t.Helper()
 	addr, name := redistest.Single(t), redistest.Key(t)
 	s = startShell(t)
-	s.press(fmt.Sprintf("%s run %s --redis %s --log-level error %s -- %s\n", os.Args[0], name, addr, flags, command))
+	// In the background, redlock gets no SIGHUP when the test kills the shell. So the test needs its process ID.
+	const withPid = `sh -c 'echo "pid $$ ""begins"; exec "$@"' sh`
+	s.press(fmt.Sprintf("%s %s run %s --redis %s --log-level error %s -- %s\n", withPid, os.Args[0], name, addr, flags, command))
+	s.expect(" begins")
+	pid, err := strconv.Atoi(regexp.MustCompile(`pid (\d+) begins`).FindStringSubmatch(s.screen.String())[1])
+	must.Succeed(t, err)
+	redlock, err := os.FindProcess(pid)
+	must.Succeed(t, err)
+	t.Cleanup(func() { _ = redlock.Kill() }) // Its watchdog then ends the command.
 	return s, func() { succeed(t, "step-down", name, "--redis", addr) }
 }
 
