@@ -1,13 +1,15 @@
 package election
 
 import (
+	"time"
+
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/outage"
 )
 
 // sighting decides for how long a follower that cannot read Redis still names the last leader.
 type sighting struct {
-	last     candidate.Holder // The last successful read has shown this holder.
+	lease    time.Duration // The last successful read has shown a leader whose term ends this long after Redis goes away, or else it is 0.
 	failures outage.Streak
 }
 
@@ -17,13 +19,12 @@ type sighting struct {
 // The end of the TTL that was read is too early. A follower reads at that very moment, so one lost reply would hide a leader that renews.
 func (s *sighting) record(h candidate.Holder, err error) (isKnown bool) {
 	failingFor := s.failures.Record(err != nil)
-	switch {
-	case err == nil:
-		s.last = h
-		return true
-	case !s.last.Held() || s.last.IsCopy: // A leader with OrLease outlives its copy in Redis.
-		return false
-	default:
-		return failingFor >= max(s.last.LeaseDuration(), s.last.TTL) // A plain lock states no LeaseDuration.
+	if err != nil {
+		return s.lease > 0 && failingFor >= s.lease
 	}
+	s.lease = 0
+	if h.Held() && !h.IsCopy { // A leader with OrLease outlives its copy in Redis.
+		s.lease = max(h.LeaseDuration(), h.TTL) // A plain lock states no LeaseDuration.
+	}
+	return true
 }

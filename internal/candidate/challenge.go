@@ -10,7 +10,7 @@ import (
 // challenge is what a follower remembers in order to replace a worse leader. Candidate.mu guards it.
 type challenge struct {
 	// since is when reads began to show, without a break, that leader ranks below this candidate. It is zero if the last read did not.
-	leader Holder
+	leader *Holder // A pointer keeps the many candidates small that never challenge.
 	since  time.Time
 
 	// requests counts the requests to step down. An equal or better leader resets the count.
@@ -78,8 +78,9 @@ func (c *Candidate) isChallengeDue(h Holder, isBetter bool, wait time.Duration) 
 			ch.requests = 0
 		}
 		return false
-	case ch.since.IsZero() || !h.SameTerm(ch.leader) || h.Rank != ch.leader.Rank:
-		ch.leader, ch.since = h, time.Now()
+	case ch.since.IsZero() || !h.SameTerm(*ch.leader) || h.Rank != ch.leader.Rank:
+		ch.leader, ch.since = new(Holder), time.Now()
+		*ch.leader = h
 	}
 	return time.Since(ch.since)>>min(ch.requests, maxDoublings) >= wait
 }

@@ -1,6 +1,7 @@
 package candidate
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
@@ -11,16 +12,16 @@ type publisher struct {
 	// first is what the acquisition has stored.
 	first Metadata
 
-	// current holds the latest metadata. A change takes it out, so that the channel is also the lock.
-	current chan Metadata
+	// current holds the latest metadata, or nil for first. A change takes it out, so that the channel is also the lock.
+	current chan *Metadata
 
 	isPinned bool   // The leader was named as a successor.
 	stopRank func() // The function is nil unless publishRank runs.
 }
 
 func newPublisher(first Metadata) publisher {
-	p := publisher{first: first, current: make(chan Metadata, 1)}
-	p.current <- first
+	p := publisher{first: first, current: make(chan *Metadata, 1)}
+	p.current <- nil
 	return p
 }
 
@@ -41,9 +42,10 @@ func (t *Term) WakeFollowers(ctx context.Context) error { return t.publish(ctx, 
 // publish changes the metadata of the lease. Calls take turns, so that none undoes the change of another.
 func (t *Term) publish(ctx context.Context, change func(*Metadata)) error {
 	select {
-	case m := <-t.metadata.current:
+	case latest := <-t.metadata.current:
+		m := *cmp.Or(latest, &t.metadata.first)
 		change(&m)
-		defer func() { t.metadata.current <- m }()
+		defer func() { t.metadata.current <- &m }()
 		return t.Lease.SetMetadata(ctx, m.encode())
 	case <-ctx.Done():
 		return ctx.Err()
