@@ -60,34 +60,34 @@ tests:
       - alertname: NobodyLeads
         eval_time: 10m
         exp_alerts:
-          - exp_labels: { name: ns/none }
+          - exp_labels: { name: ns/none, severity: critical }
             exp_annotations: { summary: "ns/none: its candidates run, and none of them leads" }
       - alertname: TwoLead
         eval_time: 45s
       - alertname: TwoLead
         eval_time: 10m
         exp_alerts:
-          - exp_labels: { name: ns/two }
+          - exp_labels: { name: ns/two, severity: critical }
             exp_annotations: { summary: "ns/two: do all candidates use the same Redis?" }
       - alertname: LeaseNotRenewed
         eval_time: 10m
         exp_alerts:
-          - exp_labels: { name: ns/two }
+          - exp_labels: { name: ns/two, severity: warning }
             exp_annotations: { summary: "ns/two: a renewal in Redis took long or failed; without OrLease, a leader stops at its RenewDeadline" }
       - alertname: LeadershipLost
         eval_time: 15m
         exp_alerts:
-          - exp_labels: { name: ns/two, reason: gone }
+          - exp_labels: { name: ns/two, reason: gone, severity: warning }
             exp_annotations: { summary: "ns/two: a term was lost: gone" }
       - alertname: LeadershipFlaps
         eval_time: 10m
         exp_alerts:
-          - exp_labels: { name: ns/two }
+          - exp_labels: { name: ns/two, severity: warning }
             exp_annotations: { summary: "ns/two: more than five changes of leader in 15 minutes" }
       - alertname: SlowRenewals
         eval_time: 15m
         exp_alerts:
-          - exp_labels: { name: ns/two }
+          - exp_labels: { name: ns/two, severity: warning }
             exp_annotations: { summary: "ns/two: Redis answers slowly" }
 
   - name: managers whose process exits when its term ends
@@ -133,9 +133,9 @@ tests:
       - alertname: LeadershipLost
         eval_time: 7m
         exp_alerts: &exited
-          - exp_labels: { name: ns/lost, reason: exited }
+          - exp_labels: { name: ns/lost, reason: exited, severity: warning }
             exp_annotations: { summary: "ns/lost: a term was lost: exited" }
-          - exp_labels: { name: ns/alone, reason: exited }
+          - exp_labels: { name: ns/alone, reason: exited, severity: warning }
             exp_annotations: { summary: "ns/alone: a term was lost: exited" }
       - { alertname: LeadershipLost, eval_time: 19m, exp_alerts: *exited }
       - { alertname: LeadershipLost, eval_time: 22m }
@@ -176,28 +176,30 @@ tests:
       - alertname: LeasesLost
         eval_time: 15m
         exp_alerts:
-          - exp_labels: { name: orders, reason: unreachable }
+          - exp_labels: { name: orders, reason: unreachable, severity: warning }
             exp_annotations: { summary: "orders leases were lost while they were held: unreachable" }
       - alertname: LeaseRenewalsMissed
         eval_time: 15m
         exp_alerts:
-          - exp_annotations: { summary: " leases: too few nodes answer renewals" }
+          - exp_labels: { severity: warning }
+            exp_annotations: { summary: " leases: too few nodes answer renewals" }
       - alertname: LeasesCannotBeAcquired
         eval_time: 15m
         exp_alerts:
-          - exp_labels: { name: orders }
+          - exp_labels: { name: orders, severity: critical }
             exp_annotations: { summary: "orders leases: too few nodes answer acquisitions" }
       - alertname: SlowLeaseRenewals
         eval_time: 15m
         exp_alerts:
-          - exp_labels: { name: orders }
+          - exp_labels: { name: orders, severity: warning }
             exp_annotations: { summary: "orders leases: Redis answers slowly" }
       - alertname: LeaseEventsDropped
         eval_time: 5m
       - alertname: LeaseEventsDropped
         eval_time: 15m
         exp_alerts:
-          - exp_annotations: { summary: "the metrics of leases are incomplete: an Observer was too slow" }
+          - exp_labels: { severity: warning }
+            exp_annotations: { summary: "the metrics of leases are incomplete: an Observer was too slow" }
 
   - name: nobody leads some shards
     interval: 15s
@@ -209,7 +211,7 @@ tests:
       - alertname: ShardsUnled
         eval_time: 10m
         exp_alerts:
-          - exp_labels: { name: ns/a }
+          - exp_labels: { name: ns/a, severity: critical }
             exp_annotations: { summary: "ns/a: nobody leads some shards" }
 
   - name: a tick did not run
@@ -222,7 +224,7 @@ tests:
       - alertname: CronTickMissed
         eval_time: 10m
         exp_alerts:
-          - exp_labels: { name: ns/a }
+          - exp_labels: { name: ns/a, severity: warning }
             exp_annotations: { summary: "ns/a: a tick did not run" }
 
   - name: a run has failed
@@ -235,7 +237,7 @@ tests:
       - alertname: CronRunFailed
         eval_time: 10m
         exp_alerts:
-          - exp_labels: { name: ns/a }
+          - exp_labels: { name: ns/a, severity: warning }
             exp_annotations: { summary: "ns/a: a run has failed" }
 
   - name: no replica can run the job
@@ -248,7 +250,7 @@ tests:
       - alertname: CronJobBlocked
         eval_time: 10m
         exp_alerts:
-          - exp_labels: { name: ns/a }
+          - exp_labels: { name: ns/a, severity: critical }
             exp_annotations: { summary: "ns/a: no replica can run the job" }
 
   - name: a run hangs, and keeps the next tick waiting
@@ -262,13 +264,13 @@ tests:
       - alertname: WorkDoesNotStop
         eval_time: 5m
         exp_alerts:
-          - exp_labels: { name: ns/a }
+          - exp_labels: { name: ns/a, severity: critical }
             exp_annotations: { summary: "ns/a: work that was told to stop still runs" }
       - { alertname: CronTickOverdue, eval_time: 9m }
       - alertname: CronTickOverdue
         eval_time: 12m
         exp_alerts:
-          - exp_labels: { name: ns/a }
+          - exp_labels: { name: ns/a, severity: warning }
             exp_annotations: { summary: "ns/a: a tick has been due for ten minutes" }
 
   - name: work that was told to stop still runs
@@ -281,7 +283,7 @@ tests:
       - alertname: WorkDoesNotStop
         eval_time: 10m
         exp_alerts:
-          - exp_labels: { name: ns/a }
+          - exp_labels: { name: ns/a, severity: critical }
             exp_annotations: { summary: "ns/a: work that was told to stop still runs" }
 
   - name: a follower lacks Redis, first alone and then together with its leader
@@ -296,7 +298,7 @@ tests:
       - alertname: FollowerLacksRedis
         eval_time: 5m
         exp_alerts:
-          - exp_labels: { name: ns/a }
+          - exp_labels: { name: ns/a, severity: warning }
             exp_annotations: { summary: "ns/a: a follower cannot use Redis, so it would wait for MaxAPIOutage if the leader died" }
       - { alertname: FollowerLacksRedis, eval_time: 10m }
 
@@ -314,6 +316,6 @@ tests:
       - alertname: LeaderOnOneStore
         eval_time: 9m
         exp_alerts:
-          - exp_labels: { name: ns/a, store: redis }
+          - exp_labels: { name: ns/a, store: redis, severity: warning }
             exp_annotations: { summary: "ns/a: its leader has lost the store redis, and leads on the other alone" }
       - { alertname: LeaderOnOneStore, eval_time: 12m }

@@ -28,6 +28,7 @@ const (
 // rule is an alert.
 type rule struct {
 	Alert, Expr string
+	Labels      struct{ Severity string }
 	Annotations struct{ Summary string }
 }
 
@@ -51,10 +52,10 @@ type dashboard struct {
 	Title      string
 	Panels     []panel
 	Templating struct {
-		List []struct{ Name, Definition string }
+		List []struct{ Name, Definition, AllValue string }
 	}
 	Annotations struct {
-		List []struct{ Expr string }
+		List []struct{ Expr, TitleFormat string }
 	}
 }
 
@@ -77,18 +78,20 @@ func readDashboard(t *testing.T) (d dashboard) {
 }
 
 // query is a query of the dashboard, with values for Grafana's variables.
-type query struct{ panel, expr string }
+type query struct{ panel, legend, expr string }
 
-var variables = strings.NewReplacer("$name", ".*", "$__rate_interval", "1m", "$__range", "1m")
+// queries returns the queries as Grafana sends them at first, when All is selected everywhere.
+func (d dashboard) queries() []query { return d.queriesFor(".*", ".*") }
 
-func (d dashboard) queries() (all []query) {
+func (d dashboard) queriesFor(cluster, namespace string) (all []query) {
+	variables := strings.NewReplacer("$cluster", cluster, "$namespace", namespace, "$name", ".*", "$__rate_interval", "1m", "$__range", "1m")
 	for _, p := range d.Panels {
 		for _, target := range p.Targets {
-			all = append(all, query{p.Title, variables.Replace(target.Expr)})
+			all = append(all, query{p.Title, target.LegendFormat, variables.Replace(target.Expr)})
 		}
 	}
 	for _, a := range d.Annotations.List {
-		all = append(all, query{"annotation", variables.Replace(a.Expr)})
+		all = append(all, query{"annotation", a.TitleFormat, variables.Replace(a.Expr)})
 	}
 	return all
 }
@@ -153,6 +156,10 @@ func TestPageExplainsEveryAlert(t *testing.T) {
 		alerts = append(alerts, r.Alert)
 		if r.Annotations.Summary == "" {
 			t.Errorf("%s does not say what it is about", r.Alert)
+		}
+		documented := regexp.MustCompile("(?m)^\\| `" + r.Alert + "` \\|[^|]*" + r.Labels.Severity)
+		if r.Labels.Severity == "" || !documented.Match(read(t, page)) {
+			t.Errorf("%s has the severity %q, and docs/operating.md does not say so", r.Alert, r.Labels.Severity)
 		}
 	}
 	if alerts = slices.Compact(alerts); !slices.Equal(explained, alerts) {

@@ -93,7 +93,7 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: %v
         exp_samples:
-          - {labels: 'ALERTS{alertname="LeaderOnOneStore",alertstate="firing",name="ns/a",store="lease"}', value: 1}
+          - {labels: 'ALERTS{alertname="LeaderOnOneStore",alertstate="firing",name="ns/a",severity="critical",store="lease"}', value: 1}
 `
 
 func TestOutageOfTheAPIServerAlertsHalfAMinuteBeforeTheTermEnds(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -30,9 +31,16 @@ type server struct {
 // listensAt finds the address in Prometheus' log.
 var listensAt = regexp.MustCompile(`msg="Listening on" address=(\S+)`)
 
+// scrape is a way to set up Prometheus. The zero value has the defaults: classic histograms, and no labels of its own.
+type scrape struct {
+	isNative bool
+	labels   string // The targets get these labels.
+	settings string // These lines are added to the scrape's configuration.
+}
+
 // startPrometheus starts a Prometheus that scrapes w and evaluates the alerts five times a second. If a scrape takes longer it
 // fails, and its time series have no value then.
-func startPrometheus(t *testing.T, w *world) *server {
+func startPrometheus(t *testing.T, w *world, how scrape) *server {
 	t.Helper()
 	dir := t.TempDir()
 	rules, err := filepath.Abs(rulesFile)
@@ -47,14 +55,18 @@ global: {scrape_interval: 200ms, evaluation_interval: 200ms}
 rule_files: [%q]
 scrape_configs:
   - job_name: test
-    static_configs: [{targets: [%s]}]
-`, rules, strings.Join(targets, ", ")), 0o600))
+    static_configs: [{targets: [%s], labels: {%s}}]
+    %s
+`, rules, strings.Join(targets, ", "), how.labels, strings.ReplaceAll(how.settings, "\n", "\n    ")), 0o600))
 
 	log, err := os.Create(filepath.Join(dir, "log"))
 	must.Succeed(t, err)
 	t.Cleanup(func() { _ = log.Close() })
 	cmd := exec.Command(tool(t, "prometheus"), "--config.file="+config, "--storage.tsdb.path="+filepath.Join(dir, "data"),
 		"--web.listen-address=127.0.0.1:0")
+	if how.isNative {
+		cmd.Args = append(cmd.Args, "--enable-feature=native-histograms")
+	}
 	cmd.Stdout, cmd.Stderr = log, log
 	p, err := process.Start(cmd)
 	must.Succeed(t, err)
@@ -118,11 +130,63 @@ func (s *server) values(t *testing.T, expr string) (values []string) {
 	return values
 }
 
-// No panel is empty, the labels of all alerts match, and losses are reported.
 func TestPrometheusSeesElectionsAndLeases(t *testing.T) {
+	t.Parallel()
+	w, s := watch(t, scrape{})
+	checkStallAlerts(t, w, s, `cluster="",namespace=""`)
+}
+
+// This scrape also has its own label name, with the remedy from the page.
+func TestPrometheusWithNativeHistogramsSeesAnInstallation(t *testing.T) {
+	t.Parallel()
+	w, s := watch(t, scrape{isNative: true, labels: "cluster: eu, namespace: shop, name: pod", settings: blockOfPage(t, "yaml")})
+	if classic := s.values(t, `{__name__=~"redlock_.+_bucket"}`); len(classic) > 0 {
+		t.Errorf("Prometheus has classic histograms, so this test shows nothing: %q", classic)
+	}
+	checkPanelsFollowTheSelection(t, s)
+	checkStallAlerts(t, w, s, `cluster="eu",namespace="shop"`)
+}
+
+// checkPanelsFollowTheSelection needs a Prometheus that sees only the namespace shop in the cluster eu.
+func checkPanelsFollowTheSelection(t *testing.T, s *server) {
+	t.Helper()
+	d := readDashboard(t)
+	for _, q := range slices.Concat(d.queriesFor("us", "shop"), d.queriesFor("eu", "staging")) {
+		if shown := s.values(t, strings.TrimSuffix(q.expr, " or vector(0)")); len(shown) > 0 {
+			t.Errorf("%q shows another installation: %s is %q", q.panel, q.expr, shown)
+		}
+	}
+}
+
+// checkStallAlerts stalls Redis until each rule on a histogram has noticed it, in the installation with these labels.
+func checkStallAlerts(t *testing.T, w *world, s *server, installation string) {
+	t.Helper()
+	missing := []string{
+		`alertname="LeaseNotRenewed",alertstate="firing",name="monitoring/test"`,
+		`alertname="SlowRenewals",alertstate="firing",name="monitoring/test"`,
+		`alertname="SlowLeaseRenewals",alertstate="firing",name="orders"`,
+		`alertname="LeasesCannotBeAcquired",name="orders"`, // It stays pending for five minutes.
+	}
+	areAllSeen := func() bool {
+		missing = slices.DeleteFunc(missing, func(alert string) bool {
+			return len(s.values(t, "ALERTS{"+alert+","+installation+"}")) > 0
+		})
+		return len(missing) == 0
+	}
+	stallAlerts := func() bool {
+		w.stall(t)
+		return wait.Until(2*time.Second, areAllSeen)
+	}
+	if !wait.Until(wait.Timeout, stallAlerts) {
+		t.Errorf("Redis stalls, and these alerts are silent: %q", missing)
+	}
+}
+
+// watch has a Prometheus scrape a world, and checks that no panel is empty, that all rules work, and that losses are reported.
+func watch(t *testing.T, how scrape) (*world, *server) {
 	w := newWorld(t)
 	w.metrics(t) // a first lease, so that what happens later is an increase
-	s := startPrometheus(t, w)
+	s := startPrometheus(t, w, how)
 	wait.For(t, "everything was scraped", func() bool {
 		return len(s.values(t, "redlock_lease_held")) > 0 && len(s.values(t, "redlock_leader_election_epoch > 0")) > 0
 	})
@@ -171,4 +235,5 @@ func TestPrometheusSeesElectionsAndLeases(t *testing.T) {
 			t.Errorf("%s fires", quiet)
 		}
 	}
+	return w, s
 }

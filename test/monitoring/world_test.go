@@ -192,3 +192,20 @@ func (w *world) happens(t *testing.T) {
 	t.Cleanup(func() { _ = renewed.Unlock(context.Background()) })
 	wait.For(t, "one leads", func() bool { return w.leader() != nil })
 }
+
+// stall freezes Redis for longer than the alerts allow a renewal. Meanwhile an acquisition fails, and a lease waits for its renewal.
+func (w *world) stall(t *testing.T) {
+	t.Helper()
+	wait.For(t, "one leads", func() bool { return w.leader() != nil })
+	i := w.instances[0]
+	renewed := i.manager.NewLock("orders:"+rand.Text(), redlock.WithAutoRenew(50*time.Millisecond))
+	must.Succeed(t, renewed.Lock(t.Context()))
+	t.Cleanup(func() { _ = renewed.Unlock(context.Background()) })
+
+	w.redis.Stop()
+	defer w.redis.Continue()
+	if err := i.hasty.NewLock("orders:" + rand.Text()).TryLock(t.Context()); err == nil {
+		t.Fatal("a frozen Redis has granted a lease")
+	}
+	time.Sleep(3 * time.Second)
+}
