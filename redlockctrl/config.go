@@ -181,6 +181,8 @@ type Config struct {
 	//   - A leader removes its label before it releases the lease. It waits at most 1s for that, or 125ms if it has lost the lease.
 	//   - A new leader first removes the label from other Pods, and checks every 10s that it alone has it. A container that starts
 	//     removes the label from its own Pod, whether or not it will lead.
+	//   - A replica never removes or overwrites another value of the key. A leader whose Pod has one logs that, and leads without
+	//     the label. Two releases with one LeaderElectionID in one namespace need two keys.
 	//   - A leader that cannot set the label stays the leader, and tries again at least every 5s. If rights are missing, one line in
 	//     the log names them.
 	//   - Without an address of Redis, the holder of the Lease has the label. If LeaderElection is off as well, all replicas work, and

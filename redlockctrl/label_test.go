@@ -1,6 +1,7 @@
 package redlockctrl
 
 import (
+	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -13,6 +14,8 @@ import (
 	"time"
 
 	"github.com/go-logr/logr/funcr"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/ptr"
 
@@ -81,6 +84,14 @@ func (s *podServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.isLabelled.Store(strings.Contains(string(body), `"leader-of":"id"`))
 	}
 	w.Header().Set("Content-Type", "application/json")
+	pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "pod"}}
+	if s.isLabelled.Load() {
+		pod.Labels = map[string]string{"leader-of": "id"}
+	}
+	if strings.HasSuffix(r.URL.Path, "/pods") {
+		_ = json.NewEncoder(w).Encode(corev1.PodList{Items: []corev1.Pod{pod}})
+		return
+	}
 	_, _ = io.WriteString(w, "{}")
 }
 
@@ -88,6 +99,7 @@ func (s *podServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func startLabelled(t *testing.T, redis *redistest.Server) (r replica, pods *podServer) {
 	t.Helper()
 	t.Setenv("POD_NAMESPACE", "ns")
+	t.Setenv("POD_NAME", "pod")
 	pods = new(podServer)
 	pods.isAway.Store(true)
 	api := httptest.NewServer(pods)

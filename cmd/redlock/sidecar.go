@@ -48,7 +48,7 @@ Pods with hostNetwork on one node, is named "web-0 (another process)". Give each
 
 --label-pod KEY labels the Pod with KEY=NAME while it leads, so that a Service can select it. It needs
 the rights to list and patch Pods. POD_NAME and POD_NAMESPACE name the Pod; the defaults are the host
-name and the namespace of the ServiceAccount.
+name and the namespace of the ServiceAccount. If the Pod has KEY with another value, that value stays.
 
 Whatever --listen says, POST requests are accepted only over the loopback interface, and the lease is
 kept only for readers that use it.

@@ -64,6 +64,24 @@ func TestOperatorLabelsOnlyTheLeadersPod(t *testing.T) {
 	}
 }
 
+func TestOperatorLeavesAnotherValueOfItsLabelAlone(t *testing.T) {
+	p := newLabelledPods(t, "Lease")
+	p.allow(rbacv1.PolicyRule{APIGroups: []string{""}, Resources: []string{"pods"}, Verbs: []string{"list", "patch"}})
+	p.create("killed")
+	pod := p.newPod("leader", "other")
+	p.add(pod)
+
+	leader := p.start("leader")
+	wait.For(t, "the leader says why it sets no label", func() bool { return leader.otherValueLines.Load() == 1 })
+	leader.stop()
+	if err := p.api.Get(t.Context(), client.ObjectKeyFromObject(pod), pod); err != nil {
+		t.Fatal(err)
+	}
+	if value, labelled := pod.Labels[leaderLabel], p.labelled(); value != "other" || len(labelled) > 0 {
+		t.Errorf("the leader's Pod has the value %q, and the Service selects %q", value, labelled)
+	}
+}
+
 // labelledPods are the Pods of an operator without a kubelet.
 type labelledPods struct {
 	t         *testing.T
@@ -102,10 +120,14 @@ func (p *labelledPods) allow(rule rbacv1.PolicyRule) {
 func (p *labelledPods) create(names ...string) {
 	p.t.Helper()
 	for _, name := range names {
-		p.add(&corev1.Pod{
-			ObjectMeta: metav1.ObjectMeta{Namespace: p.namespace, Name: name, Labels: map[string]string{leaderLabel: electionName}},
-			Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "manager", Image: "operator"}}},
-		})
+		p.add(p.newPod(name, electionName))
+	}
+}
+
+func (p *labelledPods) newPod(name, value string) *corev1.Pod {
+	return &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: p.namespace, Name: name, Labels: map[string]string{leaderLabel: value}},
+		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "manager", Image: "operator"}}},
 	}
 }
 
@@ -150,8 +172,8 @@ func (p *labelledPods) checkLeaseDuration(seconds int32) {
 
 type labellingManager struct {
 	*redlockctrl.Manager
-	stop                    func()
-	labelLines, rightsLines atomic.Int32
+	stop                                     func()
+	labelLines, rightsLines, otherValueLines atomic.Int32
 }
 
 func (p *labelledPods) start(pod string) *labellingManager {
@@ -189,6 +211,9 @@ func (m *labellingManager) count(_, line string) {
 	}
 	if strings.Contains(line, "the verbs list and patch on the resource pods") {
 		m.rightsLines.Add(1)
+	}
+	if strings.Contains(line, "with another value") {
+		m.otherValueLines.Add(1)
 	}
 }
 

@@ -60,7 +60,7 @@ type Label struct {
 	Pods typedcorev1.PodInterface // of the Pod's namespace: list and patch
 	Pod  string                   // the name of this Pod
 
-	// Key and Value are the label. Only candidates of the election may have it.
+	// Key and Value are the label. Only candidates of the election may have it. Another value of Key is left alone.
 	Key, Value string
 
 	// IsShared leaves the label on other Pods, for replicas that all work because nothing elects.

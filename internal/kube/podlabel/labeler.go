@@ -2,6 +2,7 @@ package podlabel
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -21,7 +22,7 @@ type Labeler struct {
 	leads  func() bool // by the clock
 	logger logr.Logger
 
-	saysForbidden, saysNoPod sync.Once
+	saysForbidden, saysNoPod, saysOtherValue sync.Once
 
 	mu   sync.Mutex
 	goal *goal
@@ -132,6 +133,11 @@ func (l *Labeler) logFailure(err error, g *goal, isFirstInRow bool) {
 	case apierrors.IsNotFound(err):
 		l.saysNoPod.Do(func() {
 			l.logger.Error(err, "Label not set: there is no such Pod; in a Pod, set "+podNameVariable+" and "+podNamespaceVariable)
+		})
+	case errors.Is(err, errOtherValue):
+		l.saysOtherValue.Do(func() {
+			l.logger.Error(err, "Label not set: a Deployment or another election may select the Pod by that value; "+
+				"give the leader's label a key that nothing else uses")
 		})
 	case isFirstInRow:
 		l.logger.Error(err, "Label not changed; trying again", "leader", g.isLabelled)
