@@ -38,7 +38,7 @@ published() { # image, published as, commands
 }
 hack/ensure-redis.sh
 hack/ensure.sh curl curl
-published example-redis redis:8 redis-server
+published example-redis redis:8 redis-server sh sha256sum
 published example-shell curlimages/curl:8.16.0 sh curl sed setsid sleep
 
 if [ -z "$cluster" ]; then

@@ -52,7 +52,8 @@ func deploy(t *testing.T, all manifests, binary string) *deployment {
 	api, namespace := newNamespace(t)
 	d := &deployment{t: t, api: api, namespace: namespace, binary: binary}
 	d.startRedis(all)
-	controller := only[appsv1.Deployment](t, all, "Deployment").Spec.Template.Spec.Containers[0]
+	pod := only[appsv1.Deployment](t, all, "Deployment").Spec.Template.Spec
+	controller := pod.Containers[0]
 	d.user = flagOf(t, controller, "leader-elect-redis-user")
 	for _, arg := range controller.Args {
 		switch name, value, _ := strings.Cut(arg, "="); name {
@@ -63,7 +64,7 @@ func deploy(t *testing.T, all manifests, binary string) *deployment {
 			}
 			arg = name + "=" + strings.Join(addrs, ",")
 		case "--leader-elect-redis-password-file":
-			arg = name + "=" + d.mountPassword(all, value)
+			arg = name + "=" + d.mountPassword(all, pod, value)
 		}
 		d.args = append(d.args, arg)
 	}
@@ -71,13 +72,11 @@ func deploy(t *testing.T, all manifests, binary string) *deployment {
 	return d
 }
 
-// mountPassword returns a file with the password that a kubelet would mount at path.
-func (d *deployment) mountPassword(all manifests, path string) string {
+// mountPassword returns a file with the password that a kubelet would mount at path, in the first container of pod.
+func (d *deployment) mountPassword(all manifests, pod corev1.PodSpec, path string) string {
 	d.t.Helper()
-	pod := only[appsv1.Deployment](d.t, all, "Deployment").Spec.Template.Spec
 	secret := only[corev1.Secret](d.t, all, "Secret")
-	volume, mount := pod.Volumes[0], pod.Containers[0].VolumeMounts[0]
-	if volume.Secret.SecretName != secret.Name || mount.Name != volume.Name || mount.MountPath != filepath.Dir(path) {
+	if source := mountedAt(d.t, pod, filepath.Dir(path)).Secret; source == nil || source.SecretName != secret.Name {
 		d.t.Fatalf("%s is not a file of the Secret %s", path, secret.Name)
 	}
 	d.password = string(secret.Data[filepath.Base(path)])
@@ -88,19 +87,35 @@ func (d *deployment) mountPassword(all manifests, path string) string {
 	return file
 }
 
-// startRedis starts the servers. The default user is on, for the tests.
-func (d *deployment) startRedis(all manifests) {
-	for _, s := range ofKind[appsv1.StatefulSet](d.t, all, "StatefulSet") {
-		c := s.Spec.Template.Spec.Containers[0]
-		expand := strings.NewReplacer("$(POD_NAMESPACE)", d.namespace, "$(REDIS_PASSWORD)", d.variable(all, c, "REDIS_PASSWORD"),
-			"$(ELECTION)", d.variable(all, c, "ELECTION"))
-		var args []string
-		for _, arg := range c.Args {
-			args = append(args, expand.Replace(arg))
+// mountedAt returns the volume that the first container of pod has at dir.
+func mountedAt(t *testing.T, pod corev1.PodSpec, dir string) corev1.Volume {
+	t.Helper()
+	for _, mount := range pod.Containers[0].VolumeMounts {
+		for _, volume := range pod.Volumes {
+			if mount.MountPath == dir && mount.Name == volume.Name {
+				return volume
+			}
 		}
-		args = without(d.t, args, "--dir", "/data")
+	}
+	t.Fatalf("container %s has no volume at %s", pod.Containers[0].Name, dir)
+	return corev1.Volume{}
+}
+
+// startRedis starts the servers with the command of their container. The default user is on, for the tests.
+func (d *deployment) startRedis(all manifests) {
+	const passwordFile = "/etc/redis/password"
+	for _, s := range ofKind[appsv1.StatefulSet](d.t, all, "StatefulSet") {
+		pod := s.Spec.Template.Spec
+		c := pod.Containers[0]
+		mounted := d.mountPassword(all, pod, passwordFile)
+		var command []string
+		for _, word := range c.Command {
+			command = append(command, strings.ReplaceAll(word, passwordFile, mounted))
+		}
+		args := without(d.t, c.Args, "--dir", "/data")
 		args = without(d.t, args, "--user", "default", "off")
-		d.redis = append(d.redis, redistest.Start(d.t, redistest.WithArgs(args...)))
+		env := redistest.WithEnv("POD_NAMESPACE="+d.namespace, "ELECTION="+d.variable(all, c, "ELECTION"))
+		d.redis = append(d.redis, redistest.Start(d.t, redistest.WithLauncher(command...), redistest.WithArgs(args...), env))
 	}
 }
 

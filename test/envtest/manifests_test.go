@@ -221,12 +221,9 @@ func TestManifestsReferToEachOther(t *testing.T) {
 		secret := only[corev1.Secret](t, all, "Secret")
 		pods := templates(t, all)
 		for name, template := range pods {
-			for _, e := range template.Spec.Containers[0].Env {
-				if e.ValueFrom == nil || e.ValueFrom.SecretKeyRef == nil {
-					continue
-				}
-				if ref := e.ValueFrom.SecretKeyRef; ref.Name != secret.Name || len(secret.Data[ref.Key]) == 0 {
-					t.Errorf("%s takes %s from Secret %s, which there is not", name, ref.Key, ref.Name)
+			for _, volume := range template.Spec.Volumes {
+				if volume.Secret != nil && volume.Secret.SecretName != secret.Name {
+					t.Errorf("%s mounts the Secret %s, which does not exist", name, volume.Secret.SecretName)
 				}
 			}
 		}

@@ -79,6 +79,9 @@ func (s *Server) launch() error {
 		return err
 	}
 	cmd := exec.Command(s.binary, args...)
+	if s.launcher != nil {
+		cmd = exec.Command(s.launcher[0], slices.Concat(s.launcher[1:], args)...)
+	}
 	cmd.Env = append(os.Environ(), s.env...)
 	cmd.Stdout, cmd.Stderr = log, log
 	if s.proc, err = process.Start(cmd); err != nil {

@@ -34,6 +34,7 @@ const (
 type Server struct {
 	tb       testing.TB
 	binary   string
+	launcher []string // It runs in the place of binary, if it is set.
 	dir      string   // the log, and the data in a folder of their own
 	args     []string // what the options add
 	env      []string // likewise
@@ -65,6 +66,12 @@ func WithEnv(variables ...string) Option {
 // WithArgs appends args to the server's command line. With "--requirepass" and a password, Client uses that password.
 func WithArgs(args ...string) Option {
 	return func(s *Server) { s.args = append(s.args, args...) }
+}
+
+// WithLauncher starts the server through a command, such as the script of a container. The command gets the server's arguments after
+// its own, and must replace itself with the server.
+func WithLauncher(command ...string) Option {
+	return func(s *Server) { s.launcher = command }
 }
 
 // WithClusterMode makes the server a node of a Redis Cluster that has no other nodes and no slots. Its port for other nodes is free.

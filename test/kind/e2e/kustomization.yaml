@@ -24,7 +24,7 @@ patches:
       - op: remove
         path: /spec/volumeClaimTemplates
       - op: add
-        path: /spec/template/spec/volumes
+        path: /spec/template/spec/volumes/-
         value:
-          - name: data
-            emptyDir: {}
+          name: data
+          emptyDir: {}

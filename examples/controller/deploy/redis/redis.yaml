@@ -42,52 +42,39 @@ spec:
       containers:
         - name: redis
           image: redis:8
-          command: [redis-server]
+          # The password stays in its file. Redis reads a hash of it from standard input, so that no character needs quoting.
+          # The user has the rights of docs/connect.md#a-redis-user for one election.
+          command:
+            - sh
+            - -ec
+            - |
+              hash=$(sha256sum </etc/redis/password)
+              key="{$POD_NAMESPACE/$ELECTION}"
+              exec redis-server - "$@" <<END
+              user elector on #${hash%% *} \
+                ~$key:lease ~$key:epoch ~$key:term ~$key:timer ~$key:history &$key:released \
+                +get +set +del +incr +pttl +pexpire +publish +eval +evalsha +subscribe +unsubscribe +pubsub|numsub +ping \
+                +info +lpush +lindex +lset +ltrim +lrange
+              END
+            - redis # This is the script's name in errors. The args follow it.
           args:
             # What has been acknowledged is kept: a lease, or an epoch, that a restart forgets is granted twice.
             - --appendonly
             - "yes"
             - --appendfsync
             - always
+            # Each renewal makes the log longer. By default Redis first compacts it at 64 MiB, when the volume is already full.
+            - --auto-aof-rewrite-min-size
+            - 4mb
             - --save
             - ""
             - --dir
             - /data
-            - --maxmemory-policy
-            - noeviction
             - --user
             - default
             - "off"
-            # This user has the rights of docs/connect.md#a-redis-user for one election.
-            - --user
-            - elector
-            - "on"
-            - ">$(REDIS_PASSWORD)"
-            - "~{$(POD_NAMESPACE)/$(ELECTION)}:lease"
-            - "~{$(POD_NAMESPACE)/$(ELECTION)}:epoch"
-            - "~{$(POD_NAMESPACE)/$(ELECTION)}:term"
-            - "~{$(POD_NAMESPACE)/$(ELECTION)}:timer"
-            - "~{$(POD_NAMESPACE)/$(ELECTION)}:history"
-            - "&{$(POD_NAMESPACE)/$(ELECTION)}:released"
-            - +get
-            - +set
-            - +del
-            - +incr
-            - +pttl
-            - +pexpire
-            - +publish
-            - +eval
-            - +evalsha
-            - +subscribe
-            - +unsubscribe
-            - +pubsub|numsub
-            - +ping
-            - +info
-            - +lpush
-            - +lindex
-            - +lset
-            - +ltrim
-            - +lrange
+            - --maxmemory-policy
+            - noeviction
           env:
             - name: ELECTION
               value: example-controller
@@ -95,11 +82,6 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            - name: REDIS_PASSWORD
-              valueFrom:
-                secretKeyRef:
-                  name: redis
-                  key: password
           ports:
             - name: redis
               containerPort: 6379
@@ -121,6 +103,13 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
+            - name: password
+              mountPath: /etc/redis
+              readOnly: true
+      volumes:
+        - name: password
+          secret:
+            secretName: redis
   volumeClaimTemplates:
     - metadata:
         name: data
