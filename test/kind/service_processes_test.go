@@ -104,7 +104,6 @@ func (p *sidecarProcesses) add(ctx context.Context) error {
 	p.made++
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("reports-", p.made), Labels: p.template.Labels}, Spec: p.template.Spec}
 	pod.Spec.NodeName = p.namespace
-	pod.Spec.ServiceAccountName = ""
 	pod, err := p.kube.CoreV1().Pods(p.namespace).Create(ctx, pod, metav1.CreateOptions{})
 	if err != nil {
 		return err

@@ -19,6 +19,7 @@ spec:
         app.kubernetes.io/name: reports
     spec:
       serviceAccountName: reports
+      automountServiceAccountToken: false # The token may patch Pods, so only the sidecar mounts it.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30 # above --done-timeout
       securityContext:
@@ -82,6 +83,10 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
+          volumeMounts:
+            - name: token
+              mountPath: /var/run/secrets/kubernetes.io/serviceaccount
+              readOnly: true
         # Any program that follows http://127.0.0.1:4040/events?reader=program. This one runs a loop while its Pod leads.
         - name: program
           image: curlimages/curl
@@ -108,3 +113,19 @@ spec:
         - name: program
           configMap:
             name: program
+        # These are the files that Kubernetes would otherwise mount in every container.
+        - name: token
+          projected:
+            sources:
+              - serviceAccountToken:
+                  path: token
+              - configMap:
+                  name: kube-root-ca.crt
+                  items:
+                    - key: ca.crt
+                      path: ca.crt
+              - downwardAPI:
+                  items:
+                    - path: namespace
+                      fieldRef:
+                        fieldPath: metadata.namespace
