@@ -15,7 +15,8 @@ import (
 // manager, on every replica. Set Logger in its Options, for example to that of the manager: otherwise it logs nothing.
 //
 // If the work also has a method Warmup(context.Context) error, it is called before the candidate takes part in the election.
-// Controllers have it: with EnableWarmup they fill their caches and queues then.
+// Controllers have it: with EnableWarmup they fill their caches and queues then. Such a cache may lack the last leader's writes when
+// the term begins: see https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#warm-followers.
 type Starter interface {
 	Start(ctx context.Context) error
 }

@@ -42,4 +42,7 @@
 // A deletion during a handover can be missed: use finalizers for what must be cleaned up. Each shard counts its own epochs, so the
 // leader of one shard does not fence that of another: see
 // https://github.com/ndyakov/go-redlock/blob/main/docs/fencing.md#what-is-not-fenced.
+//
+// The next leader of a shard begins with a cache that may lack the last leader's writes, and so may create a child object twice. Give
+// such objects fixed names: see https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#warm-followers.
 package shardctrl
