@@ -62,7 +62,8 @@
 // notices only that the name has another IP.
 //
 // Some services throttle or bill logins, so the checks are rare. A process that takes or holds leases checks every 5s. Any other
-// process checks when it has not logged in for a minute, and before it takes a lease. It then waits up to 0.2s for the result.
+// process checks when it has not logged in for a minute, and before it takes a lease. It then waits up to 0.2s for the result. If the check
+// takes longer, the process may take the lease on the old primary, beside a holder on the new one. Only AddressTTL rules that out.
 //
 // If a check fails, the old connections stay. If a DNS lookup takes longer than 0.2s, a new connection goes to the IP that worked
 // last. So an outage of DNS, or a server at maxclients, does no harm while the old connections work.
