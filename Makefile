@@ -198,9 +198,10 @@ bench-smoke: ## run every benchmark once
 	@$(MAKE) --no-print-directory bench BENCHTIME=1x
 
 .PHONY: bad-days
-bad-days: redis-server ## what outages cost an operator with a Lease, Redis or both, 25 minutes; writes docs/benchmarks.md (a try: RUN=regexp OUTAGE=20s)
+bad-days: redis-server ## what outages cost an operator with a Lease, Redis or both, 25 minutes; writes docs/benchmarks.md and test/baddays/results.md (a try: RUN=regexp OUTAGE=20s)
 	assets=$$(GO="$(GO)" hack/envtest/servers.sh) && KUBEBUILDER_ASSETS=$$assets $(GO) test -tags envtest ./test/baddays -vet=off -count=1 \
-		-timeout 50m -v -run '^TestBadDays$$' -page $(CURDIR)/docs/benchmarks.md -rows '$(value RUN)' -outage $(OUTAGE) $(TESTFLAGS)
+		-timeout 50m -v -run '^TestBadDays$$' -page $(CURDIR)/docs/benchmarks.md -details $(CURDIR)/test/baddays/results.md \
+		-rows '$(value RUN)' -outage $(OUTAGE) $(TESTFLAGS)
 
 .PHONY: bench-peers
 bench-peers: redis-server ## compare with etcd, a Kubernetes Lease and lock libraries, 12 minutes (RUN=regexp: a part); writes docs/benchmarks.md and hack/bench/README.md

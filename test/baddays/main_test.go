@@ -18,7 +18,8 @@ var (
 	onlySetup     = flag.String("setup", "", "measure only the set-up with this `name`, such as both-4s or cron")
 	longestOutage = flag.Duration("outage", 0, "shorten each outage, and the time after it, to this")
 	logDir        = flag.String("logs", "", "keep the logs of the operators in this `folder`")
-	pageFile      = flag.String("page", "", "rewrite the tables in this `file`, unless -rows, -setup or -outage is set")
+	pageFile      = flag.String("page", "", "rewrite the table of ways in this `file`, unless -rows, -setup or -outage is set")
+	detailsFile   = flag.String("details", "", "rewrite the other tables in this `file`; it goes with -page")
 )
 
 func TestMain(m *testing.M) {
@@ -32,15 +33,18 @@ func TestMain(m *testing.M) {
 }
 
 func TestBadDays(t *testing.T) {
+	if (*pageFile == "") != (*detailsFile == "") {
+		t.Fatal("give both -page and -details, or neither")
+	}
 	results := selectRows(t, func(row) bool { return true })
 	server := apiserver.StartFor(t)
 	loadBefore := loadAverage()
 	run{server: server, pace: defaultPace, wants: row.hasCell}.measure(t, results)
 
-	text := formatTables(results) + "\n" + describeMachine(t, server, loadBefore)
-	fmt.Print("\n", text, "\n")
+	machine := describeMachine(t, server, loadBefore)
+	fmt.Print("\n", formatTables(results), "\n", machine, "\n")
 	if *pageFile != "" && *longestOutage == 0 && *rowPattern == "" && isComplete(results) && !t.Failed() {
-		must.Succeed(t, rewrite(*pageFile, text))
+		must.Succeed(t, publish(*pageFile, *detailsFile, results, machine))
 	}
 }
 

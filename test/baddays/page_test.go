@@ -3,6 +3,7 @@
 package baddays
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"runtime"
@@ -111,6 +112,19 @@ func loadAverage() string {
 	}
 	minute, _, _ := strings.Cut(string(text), " ")
 	return minute
+}
+
+// publish writes the tables of the manual to page, and the others to details. Each file also says on which machine they were measured.
+func publish(page, details string, results []*result, machine string) error {
+	var inManual, others []*result
+	for _, r := range results {
+		if r.table.isInManual {
+			inManual = append(inManual, r)
+		} else {
+			others = append(others, r)
+		}
+	}
+	return errors.Join(rewrite(page, formatTables(inManual)+"\n"+machine), rewrite(details, formatTables(others)+"\n"+machine))
 }
 
 // rewrite replaces what is between the marks in file.

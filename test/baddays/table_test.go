@@ -7,35 +7,39 @@ import (
 	"strings"
 )
 
-// table is a table of the page: some rows, and the set-ups that they compare.
+// table has some rows, and the set-ups that they compare.
 type table struct {
 	caption      string
 	rows         []row
 	setups       []setup
 	showsNoWork  bool // The other tables show how long something has waited.
 	isTransposed bool // Each set-up has a line, and each row a column.
+	isInManual   bool // The other tables are too long for the manual, and go to results.md.
 }
 
 // The cells of a stage start in this order, so a long row should not be among the last.
 var tables = []*table{
 	{
-		rows: dayRows, setups: ways, isTransposed: true,
+		rows: dayRows, setups: ways, isTransposed: true, isInManual: true,
 		caption: "Two replicas run a controller in each way, and the figure is the **time until all of 24 new objects are reconciled**.\n" +
 			"It counts from the fault, or from the return of the server.",
 	},
 	{
 		rows: costRows, setups: storesAndShortLease, showsNoWork: true,
-		caption: "The next table gives the **time in which a `redlockctrl` operator reconciles nothing**, outages included.\n" +
+		caption: "## Costs\n\n" +
+			"This table gives the **time in which a `redlockctrl` operator reconciles nothing**, outages included.\n" +
 			"The last column has a LeaseDuration of 4 s and a `MaxAPIOutage` of 2 minutes; a dash means that the row does not apply.",
 	},
 	{
 		rows: recoveryRows, setups: storesAndShortLease,
-		caption: "The next table gives the **time until a new object is reconciled**, and a second time for an object whose Reconcile was failing.\n" +
+		caption: "## Recoveries\n\n" +
+			"This table gives the **time until a new object is reconciled**, and a second time for an object whose Reconcile was failing.\n" +
 			`Times count from the end of the outage, or from the start of a fault that has no end; "not seen" means not within 90 s.`,
 	},
 	{
 		rows: trapRows, setups: stores,
-		caption: "The last table has events in which **waiting for the API server could cost more than it saves**.\n" +
+		caption: "## Traps\n\n" +
+			"This table has events in which **waiting for the API server could cost more than it saves**.\n" +
 			"Its figures are those of the table above unless the row names another, and 137/107/26 are an election's durations in seconds.",
 	},
 }
