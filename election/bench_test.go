@@ -112,8 +112,8 @@ func commands(b *testing.B, server *redistest.Server) (n int64) {
 // contender is a candidate of either kind.
 type contender struct {
 	name  string
-	stop  func() // hands over
-	crash func() // loses its connections, and does nothing more
+	stop  func() // It hands over.
+	crash func() // It cuts the connections, and releases nothing.
 }
 
 // starter starts a contender that calls started when it leads.
@@ -186,7 +186,7 @@ func BenchmarkCrashTakeover(b *testing.B) {
 }
 
 func benchmark(b *testing.B, end func(contender, *redistest.Server) time.Time) {
-	klog.SetLogger(logr.Discard()) // its lines would hide the figures
+	klog.SetLogger(logr.Discard()) // The lines of klog would hide the figures.
 	b.Cleanup(klog.ClearLogger)
 	for name, starts := range map[string]starter{"Elector": startElector, "LeaderElector": startClientGo} {
 		b.Run(name, func(b *testing.B) {
@@ -197,7 +197,7 @@ func benchmark(b *testing.B, end func(contender, *redistest.Server) time.Time) {
 			var took []time.Duration
 			for i := 0; b.Loop(); i++ {
 				next := starts(b, server.Addr(), fmt.Sprint(i+1), func(name string) { led <- name })
-				time.Sleep(300 * time.Millisecond) // it follows
+				time.Sleep(300 * time.Millisecond) // The next candidate needs this time to become a follower.
 				ended := end(leader, server)
 				<-led
 				took = append(took, time.Since(ended))
@@ -230,7 +230,7 @@ func BenchmarkProclaim(b *testing.B) {
 	<-led
 	seen := election.Watch(b.Context(), newProcess(b, addr).m, "", "bench")
 	<-seen
-	time.Sleep(100 * time.Millisecond) // until it has subscribed
+	time.Sleep(100 * time.Millisecond) // Watch needs this time to subscribe.
 	var took []time.Duration
 	for i := 0; b.Loop(); i++ {
 		begin := time.Now()

@@ -37,9 +37,9 @@ type history struct {
 }
 
 type event struct {
-	at    time.Duration // since the start of the history
+	at    time.Duration // It counts from the start of the history.
 	who   string
-	what  string // started, stopped, returned, new leader ...
+	what  string // It is a word such as "started", "stopped" or "returned".
 	epoch uint64
 }
 
@@ -76,9 +76,9 @@ type replica struct {
 	name string
 	link *bubble.Link
 	m    *redlock.Manager
-	stop context.CancelCauseFunc // ends Run's context
-	done chan struct{}           // closed when Run has returned
-	err  error                   // returned by Run, once done is closed
+	stop context.CancelCauseFunc // It ends the context of Run.
+	done chan struct{}           // It is closed when Run has returned.
+	err  error                   // It is the result of Run, once done is closed.
 }
 
 // newCandidate returns a candidate for ns/name with client-go's durations. Its work runs until the context ends, and its

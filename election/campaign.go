@@ -19,15 +19,15 @@ import (
 //	                  |released
 //	                  +--> race --> won, or read who was faster
 //
-// While somebody leads who is no worse, it costs each node one read per TTL.
+// While the leader's rank is no worse than this candidate's, a campaign costs each node one read per TTL.
 type campaign struct {
 	*Elector
 	ctx        context.Context
 	watch      *redlock.Watch
-	collisions backoff.Collisions // since somebody was last seen to lead
+	collisions backoff.Collisions // They count from the last time that somebody was seen to lead.
 
 	won *candidate.Term
-	err error // why it has ended without a term
+	err error // It says why the campaign has ended without a term.
 }
 
 // state is one step of a campaign. It returns the next one, or nil at the end.
@@ -42,7 +42,7 @@ func (e *Elector) campaign(ctx context.Context, w *redlock.Watch) (*term, error)
 	}
 	switch {
 	case c.won != nil:
-		e.recordVacancy() // which nobody has read after a release
+		e.recordVacancy() // After a release the candidate acquires without a read, so it has not recorded the vacancy yet.
 		return newTerm(c.won), nil
 	case ctx.Err() != nil:
 		return nil, nil
@@ -86,7 +86,7 @@ func (c *campaign) acquire() state {
 	return c.refused(took, err)
 }
 
-// race tries for a lease that was just released, without the time for a read.
+// race tries for a lease that was just released. It skips the read, which would let other candidates come first.
 func (c *campaign) race() state {
 	if !c.candidate.Health.Passing() {
 		return c.unhealthy
@@ -114,10 +114,12 @@ func (c *campaign) refused(took time.Duration, err error) state {
 	case candidate.IsTaken(err):
 		return c.wait(c.collisions.Next(took, period), nil)
 	case candidate.IsSplit(err) && c.collisions < maxSplits:
-		return c.sleep(c.collisions.Next(took, period)) // the releases of the other candidates would wake all at once
+		// It sleeps instead of waiting, because the releases of the other candidates would wake all of them at once.
+		return c.sleep(c.collisions.Next(took, period))
 	case c.Err() != nil:
 		c.recordResult(c.ctx, err)
-		return c.sleep(candidate.RetryAfter(period)) // the release of this very attempt may wake it
+		// It sleeps instead of waiting, because the release of this very attempt could end a wait.
+		return c.sleep(candidate.RetryAfter(period))
 	default:
 		return c.wait(candidate.RetryAfter(period), err)
 	}
@@ -142,7 +144,7 @@ func (c *campaign) sleep(d time.Duration) state {
 	return c.read
 }
 
-// attempt tries once to acquire the lease, which the schedule of the Manager then renews. After nil the campaign is won.
+// attempt tries once to acquire the lease, which the schedule of the Manager then renews. A nil error means that the campaign is won.
 func (c *campaign) attempt() (took time.Duration, err error) {
 	begin, every := time.Now(), max(c.cfg.RetryPeriod, time.Millisecond)
 	t, err := c.candidate.Acquire(c.ctx, candidate.Attempt{
@@ -153,7 +155,7 @@ func (c *campaign) attempt() (took time.Duration, err error) {
 	})
 	switch {
 	case err != nil:
-	case c.ctx.Err() != nil || !t.Held(): // too late to begin a term
+	case c.ctx.Err() != nil || !t.Held(): // It is too late to begin a term.
 		err = errors.Join(c.ctx.Err(), t.Lock.Err())
 		_ = t.Release(c.ctx)
 	default:

@@ -29,7 +29,7 @@ type Config struct {
 	Identity string
 
 	// LeaseDuration is the TTL of the lease: the time after which a leader that crashed is replaced. With a shorter one the takeover is
-	// quicker, but a shorter pause or outage of Redis ends a term. Whole milliseconds. Defaults to 15s.
+	// quicker, but a shorter pause or outage of Redis ends a term. It counts in whole milliseconds. Defaults to 15s.
 	LeaseDuration time.Duration
 
 	// RenewDeadline is the time after the last successful renewal at which a leader that cannot reach Redis gives up its
@@ -54,7 +54,7 @@ type Config struct {
 	OnLeader func(Leader)
 
 	// Advertise is a value that others can read while this candidate leads, such as the address at which it serves: see
-	// Leader.Advertised. At most 4 KiB of valid UTF-8. Proclaim replaces it during a term.
+	// Leader.Advertised. It must be valid UTF-8 of at most 4 KiB. Proclaim replaces it during a term.
 	Advertise string
 
 	// ReleaseOnCancel releases the lease after the end of Run's context, when OnStartedLeading and OnStoppedLeading have
@@ -71,7 +71,7 @@ type Config struct {
 	// FenceFloor returns a number that the epoch of the next term must exceed, such as the highest epoch that the storage
 	// has accepted: then a Redis that has lost its data cannot issue an old epoch again. It is called before every attempt
 	// to acquire the lease, with a context that ends after RenewDeadline. An error fails the attempt. With a Redlock Manager it needs
-	// QuorumFencing. Optional.
+	// QuorumFencing. It may be nil.
 	//
 	// Even without it, epochs exceed the highest one that this candidate has observed. If the candidate finds a leader with a lower
 	// epoch, it raises the counter and asks that leader to step down. But a process that has just started has observed no epoch.
@@ -84,12 +84,12 @@ type Config struct {
 
 	// CanWork ranks this candidate below all that can work, whatever their Priority, until it passes and after FailureThreshold
 	// failures in a row. Unlike HealthCheck it keeps nobody from leading: if it fails for all, the leader stays. It is called every
-	// RetryPeriod, and has that long. Optional.
+	// RetryPeriod, and has that long. It may be nil.
 	CanWork func(context.Context) error
 
 	// HealthCheck decides whether this candidate may lead. It is called every RetryPeriod, and has that long; one that hangs delays no
 	// renewal. A candidate stays out until it passes. A leader steps down with ErrUnhealthy after FailureThreshold failures in a row,
-	// even if no other candidate is healthy. Use CanWork if the leader should stay then. Optional.
+	// even if no other candidate is healthy. Use CanWork if the leader should stay then. It may be nil.
 	HealthCheck func(context.Context) error
 
 	// FailureThreshold is how many calls of HealthCheck or of CanWork must fail in a row before the check counts as failed. A lower

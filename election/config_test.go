@@ -15,7 +15,7 @@ import (
 
 func validConfig(t *testing.T) Config {
 	t.Helper()
-	rdb := redis.NewClient(&redis.Options{Addr: "127.0.0.1:1"}) // never connected
+	rdb := redis.NewClient(&redis.Options{Addr: "127.0.0.1:1"}) // The test never connects.
 	t.Cleanup(func() { _ = rdb.Close() })
 	m, err := redlock.NewSingle(rdb)
 	if err != nil {

@@ -10,7 +10,7 @@
 //	cfg := election.Config{Manager: leases.Manager, Name: "settlement", QuorumFencing: true}
 //	err = election.Lead(ctx, cfg, func(ctx context.Context) error {
 //		epoch, _ := election.EpochFrom(ctx)
-//		return settle(ctx, epoch) // returns when ctx ends
+//		return settle(ctx, epoch) // It returns when ctx ends.
 //	})
 //
 // Lead returns after one term. An [Elector] takes part again after each term, until the context of [Elector.Run] ends:
@@ -158,7 +158,7 @@
 //
 // # Metrics
 //
-// With Config.Registerer, while Run runs; the label name is namespace/name:
+// With Config.Registerer, an Elector has these metrics while Run runs. Their label "name" is namespace/name.
 //
 //	redlock_leader_election_master_status             gauge: 1 while this candidate leads
 //	redlock_leader_election_epoch                     gauge: epoch of its term

@@ -38,15 +38,15 @@ var (
 type Elector struct {
 	cfg       Config
 	candidate *candidate.Candidate
-	lease     string // namespace/name
+	lease     string // It has the form namespace/name.
 	logger    logr.Logger
 	sighting  sighting // Only the goroutine of Run uses it.
 	notifier  leaderNotifier
-	metrics   *leadermetrics.Metrics // nil without Config.Registerer
+	metrics   *leadermetrics.Metrics // It is nil without Config.Registerer.
 
 	running atomic.Bool
-	term    atomic.Pointer[term]  // the latest of this candidate, which may have ended
-	failure atomic.Pointer[error] // of the last attempt
+	term    atomic.Pointer[term]  // This is the candidate's latest term, which may have ended.
+	failure atomic.Pointer[error] // This is the result of the last attempt to read or acquire the lease.
 }
 
 // New returns a candidate. It does nothing before Run. An error names the field of cfg and its value.
@@ -181,7 +181,7 @@ func (e *Elector) Leader() (identity string, epoch uint64) {
 		return e.cfg.Identity, t.Epoch
 	}
 	l := e.notifier.current()
-	if t := e.term.Load(); t != nil && l.isTerm(t) { // the end of its own term is noted a moment later
+	if t := e.term.Load(); t != nil && l.isTerm(t) { // The notifier learns of the end of this candidate's term a moment later.
 		return "", 0
 	}
 	return l.Identity, l.Epoch

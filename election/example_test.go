@@ -52,7 +52,7 @@ func Example() {
 			OnStartedLeading: func(ctx context.Context) {
 				epoch, _ := election.EpochFrom(ctx)
 				fmt.Println("leading under epoch", epoch)
-				stop() // as a signal would
+				stop() // In a real program, a signal does this.
 				<-ctx.Done()
 				fmt.Println("finishing:", errors.Is(context.Cause(ctx), election.ErrStopping))
 			},
@@ -140,7 +140,7 @@ func ExampleElector_StepDown() {
 
 	fmt.Println("epoch", <-started)
 	fmt.Println("step down:", e.StepDown(ctx))
-	fmt.Println("epoch", <-started) // nobody else was there
+	fmt.Println("epoch", <-started) // Nobody else took part.
 	stop()
 	fmt.Println(<-done)
 	// Output:

@@ -59,7 +59,7 @@ func TestHandoverGoesToTheNamedCandidateOrSoonToAnybody(t *testing.T) {
 			all = append(all, newCandidate(t, newHistory(), server, name).run())
 			synctest.Wait()
 		}
-		all[2].link.Delay(bubble.Both, 50*time.Millisecond) // it would lose every race
+		all[2].link.Delay(bubble.Both, 50*time.Millisecond) // With this delay, the candidate would lose every race.
 		for _, to := range []string{"web-1", "b", "absent"} {
 			if err := RequestHandover(t.Context(), all[0].m, "ns", "name", to); err != nil {
 				t.Fatal(err)

@@ -40,7 +40,7 @@ func Lead(ctx context.Context, cfg Config, fn func(ctx context.Context) error) e
 		led = true
 		result = fn(term)
 		switch {
-		case !e.IsLeader(): // also if the lease was lost after fn had been told to stop
+		case !e.IsLeader(): // The lease may also have been lost after fn was told to stop.
 			result = errors.Join(result, ErrLost)
 		case errors.Is(context.Cause(term), ErrSteppedDown):
 			result = errors.Join(result, context.Cause(term))

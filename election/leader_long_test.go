@@ -16,7 +16,7 @@ func TestCandidateDoesNotNameItselfAfterALostReply(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			server, _ := bubble.Redis(t)
 			a := newCandidate(t, newHistory(), server, "a")
-			if _, _, err := a.m.Holder(t.Context(), "other"); err != nil { // so that it is connected
+			if _, _, err := a.m.Holder(t.Context(), "other"); err != nil { // This opens the connection.
 				t.Fatal(err)
 			}
 			a.link.Delay(bubble.ToClient, 10*time.Millisecond)

@@ -113,7 +113,7 @@ func TestNotedTermThatRedisHasForgottenDelaysTheNext(t *testing.T) {
 		h := newHistory()
 		a := newCandidate(t, h, server, "a")
 		a.NoteTerm(7)
-		if _, err := a.ReadLeader(t.Context()); err != nil { // it begins the delay
+		if _, err := a.ReadLeader(t.Context()); err != nil { // This read begins the lock delay.
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)

@@ -27,7 +27,7 @@ func TestFiftyCandidatesReplaceALeaderThatIsKilledEveryTwoSeconds(t *testing.T) 
 		}
 		for round := range 30 {
 			time.Sleep(2 * time.Second)
-			if round%5 == 4 { // as CLIENT KILL does
+			if round%5 == 4 { // This breaks the connections as CLIENT KILL does.
 				for _, c := range all {
 					c.link.Break()
 				}
@@ -82,7 +82,7 @@ func TestManyElectionsSurviveARestartOfRedis(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		links[0].Mend()
 		links[1].Mend()
-		time.Sleep((15 * time.Second) + (2 * time.Second) + time.Second) // go-redis dials again within a second
+		time.Sleep((15 * time.Second) + (2 * time.Second) + time.Second) // go-redis dials again within a second.
 		for s := range shards {
 			if who := leaders(all[0][s], all[1][s]); len(who) != 1 {
 				t.Errorf("shard %d is led by %v", s, who)

@@ -110,12 +110,12 @@ func TestEpochGrowsWhenRedisComesBackEmpty(t *testing.T) {
 		h := newHistory()
 		a := newCandidate(t, h, server, "a").run()
 		time.Sleep(time.Second)
-		b := newCandidate(t, h, server, "b").run() // has observed epoch 42, but never led
+		b := newCandidate(t, h, server, "b").run() // b observes epoch 42, but does not lead.
 		time.Sleep(5 * time.Second)
 		a.link.Cut()
 		time.Sleep(time.Second)
 		server.FlushAll()
-		time.Sleep(24 * time.Second) // b reads the lease again after 8s, and then the lock delay begins
+		time.Sleep(24 * time.Second) // b reads the lease again after 8s, and then the lock delay begins.
 		if !b.IsLeader() || b.Epoch() != 43 {
 			t.Fatalf("b leads: %v, under epoch %d, want 43", b.IsLeader(), b.Epoch())
 		}

@@ -75,7 +75,7 @@ func TestMetricsShowTheTermsOfACandidate(t *testing.T) {
 			t.Errorf("the linter says %v, %v", problems, err)
 		}
 
-		other.link.Silence() // so that a leads again
+		other.link.Silence() // This lets a lead again.
 		server.Del(leaseKey)
 		time.Sleep(3 * time.Second)
 		other.link.Mend()
@@ -93,7 +93,7 @@ func TestMetricsShowTheTermsOfACandidate(t *testing.T) {
 			t.Error("the shard is of another election")
 		}
 
-		// The same election again, in the same registry.
+		// The same election runs again in the same registry.
 		again := newCandidate(t, h, server, "c", measured).run()
 		<-again.done
 		if again.err == nil || !strings.Contains(again.err.Error(), "Config.Registerer") {

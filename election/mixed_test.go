@@ -55,7 +55,7 @@ func TestElectorAndLeaderElectorCompeteForOneLease(t *testing.T) {
 			t.Fatalf("client-go believes that %q leads: %v", b.GetLeader(), h)
 		}
 		a.end()
-		time.Sleep(5 * time.Second) // client-go reads the lease every RetryPeriod and a little more
+		time.Sleep(5 * time.Second) // client-go reads the lease every RetryPeriod, plus its jitter.
 		if !b.IsLeader() || lock.Epoch() != 2 {
 			t.Fatalf("client-go did not take over: %v", h)
 		}

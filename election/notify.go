@@ -14,18 +14,19 @@ const maxPending = 64
 // leaderNotifier knows who was last observed to lead, and calls OnLeader and OnNewLeader for every change, in order. Its goroutine
 // runs while there are changes to report, so that nothing else waits for the callbacks. It is safe for concurrent use.
 type leaderNotifier struct {
-	onLeader    func(Leader)          // may be nil
-	onNewLeader func(identity string) // may be nil
+	// Either callback may be nil.
+	onLeader    func(Leader)
+	onNewLeader func(identity string)
 
 	mu      sync.Mutex
-	latest  Leader        // passed to notify last
-	dropped bool          // latest was dropped
-	pending []Leader      // oldest first
-	idle    chan struct{} // closed when the goroutine ends; nil while there is none
+	latest  Leader        // This is the last Leader that was queued.
+	dropped bool          // It is true if drain has dropped latest before the callbacks got it.
+	pending []Leader      // The oldest change comes first.
+	idle    chan struct{} // It is closed when the goroutine ends, and is nil while none runs.
 
-	// Used by the goroutine only.
-	reported         Leader // passed to onLeader last
-	reportedIdentity string // passed to onNewLeader last
+	// Only the goroutine uses these fields. They hold what it has last passed to onLeader and to onNewLeader.
+	reported         Leader
+	reportedIdentity string
 }
 
 // notify queues l for the callbacks, unless it equals the previous one. The zero Leader means that nobody leads.

@@ -84,7 +84,7 @@ func TestLeaderIsTheSameForItselfAndForOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := bubble.Redis(t)
 		told := make(chan Leader, 2)
-		time.Sleep(1500 * time.Millisecond) // times are stored in whole seconds
+		time.Sleep(1500 * time.Millisecond) // Times are stored in whole seconds.
 		a := newCandidate(t, newHistory(), server, "a", func(c *Config) { c.OnLeader = func(l Leader) { told <- l } }).run()
 		own := <-told
 		others, _ := readRecord(t, a.m)
@@ -140,7 +140,7 @@ func TestOnLeaderIsCalledForEveryChangeInOrder(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
-		if err := a.Proclaim(t.Context(), "a:81"); err != nil { // nothing changes
+		if err := a.Proclaim(t.Context(), "a:81"); err != nil { // This changes nothing.
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
@@ -185,7 +185,7 @@ func TestLaterRunReportsDroppedChanges(t *testing.T) {
 		time.Sleep(time.Second)
 		a.end()
 		a.link.Cut()
-		a.run() // observes nothing
+		a.run() // This run observes nothing.
 		time.Sleep(time.Second)
 		a.end()
 		a.link.Mend()

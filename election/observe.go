@@ -45,7 +45,7 @@ func (e *Elector) observeUntil(ctx context.Context, w *redlock.Watch, until cont
 func (e *Elector) recordRead(h candidate.Holder, err error) (candidate.Holder, error) {
 	switch {
 	case !e.sighting.record(h, err):
-	case !h.Held() || e.candidate.IsOwn(h): // its own lease is being released, or expires
+	case !h.Held() || e.candidate.IsOwn(h): // A lease of this candidate is about to be released or to expire.
 		e.recordVacancy()
 	default:
 		e.recordLeader(h)

@@ -39,7 +39,8 @@ func (e *Elector) Proclaim(ctx context.Context, value string) error {
 			return nil
 		case ctx.Err() != nil:
 			return e.interrupted(ctx, last)
-		case errors.Is(t.Lock.Err(), redlock.ErrLockLost): // err may be ErrNotHeld: the elector releases a lost lease
+		// This case comes before ErrNotHeld, because the elector releases a lost lease and err then hides the loss.
+		case errors.Is(t.Lock.Err(), redlock.ErrLockLost):
 			return fmt.Errorf("election %s: %w: %w", e.lease, ErrLost, t.Lock.Err())
 		case errors.Is(err, redlock.ErrNotHeld):
 			return fmt.Errorf("election %s: %w", e.lease, ErrNotLeading)

@@ -58,7 +58,8 @@ func TestProclaimRefusesABadValueAndAFollower(t *testing.T) {
 				t.Errorf("for a bad value the error is %v", err)
 			}
 		}
-		if err := a.Proclaim(t.Context(), strings.Repeat("\x00", 4<<10)); err != nil { // which JSON makes longest
+		// No character is longer in JSON than this one.
+		if err := a.Proclaim(t.Context(), strings.Repeat("\x00", 4<<10)); err != nil {
 			t.Error(err)
 		}
 		server.Del(leaseKey)

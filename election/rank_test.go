@@ -121,7 +121,7 @@ func TestLeaderStepsDownForACandidateThatHasBeenBetterForALeaseDuration(t *testi
 		c.join("best", 2)
 		time.Sleep(defaultLease - time.Second)
 		c.wantLeaders("leader")
-		time.Sleep(6 * defaultRetry) // the rank of brief still counts
+		time.Sleep(6 * defaultRetry) // The rank of brief still counts.
 		c.wantLeaders("leader", "best")
 		time.Sleep(10 * defaultLease)
 		c.wantLeaders("leader", "best")
@@ -153,7 +153,7 @@ func TestOutageThatAllShareMovesNothing(t *testing.T) {
 		c.join("leader", 0, unless(&first))
 		time.Sleep(defaultRetry / 2)
 		c.join("follower", 0, unless(&second))
-		first.Store(true) // the leader notices the beginning first, and the end last
+		first.Store(true) // The leader is the first to notice the failure, and the last to notice its end.
 		time.Sleep(defaultRetry)
 		second.Store(true)
 		time.Sleep(time.Minute)
@@ -210,7 +210,7 @@ func TestFollowerOfEqualRankReadsOncePerLeaseDuration(t *testing.T) {
 		})
 		return n
 	}
-	const perRenewal, perRead = 5, 10 // with the commands of their scripts
+	const perRenewal, perRead = 5, 10 // These counts include the commands inside the scripts.
 	if plain, ranked := commands(0), commands(7); plain != ranked || plain > 70*perRenewal+10*perRead {
 		t.Errorf("Redis executes %d commands without a priority, and %d with the same one", plain, ranked)
 	}

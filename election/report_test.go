@@ -87,7 +87,7 @@ func TestFollowerAcquiresInOneRoundTripAfterARelease(t *testing.T) {
 		time.Sleep(time.Second)
 		b.link.Delay(bubble.Both, 10*time.Millisecond)
 		a.end()
-		time.Sleep(31 * time.Millisecond) // the notice, the command, the reply
+		time.Sleep(31 * time.Millisecond) // The notice, the command and the reply each cross the network.
 		if !b.IsLeader() {
 			t.Error(h)
 		}

@@ -63,7 +63,7 @@ func newElectedRunnable(cfg Config, restarts bool, construct func() (Starter, er
 	if cfg.Callbacks.OnStartedLeading != nil {
 		return nil, invalid("Callbacks.OnStartedLeading", "set", "the Runnable is started instead")
 	}
-	cfg.Callbacks.OnStartedLeading = func(context.Context) {} // every term has its own work
+	cfg.Callbacks.OnStartedLeading = func(context.Context) {} // New requires this callback, but leadOnce gives each term its own work.
 	if cfg.Callbacks.OnStoppedLeading == nil {
 		cfg.Callbacks.OnStoppedLeading = func() {}
 	}
@@ -82,7 +82,7 @@ func newElectedRunnable(cfg Config, restarts bool, construct func() (Starter, er
 // before; and ErrSteppedDown when the work has returned after StepDown or RequestStepDown.
 func (r *ElectedRunnable) Start(ctx context.Context) error {
 	result := make(chan error, 2)
-	go func() { // after a loss it ends with the work
+	go func() { // After a loss this goroutine may outlive Start. It ends when the work returns.
 		result <- r.run(ctx, func(w *redlock.Watch) (err error) {
 			for again := true; again; {
 				again, err = r.leadOnce(ctx, w, result)
@@ -115,19 +115,20 @@ func (r *ElectedRunnable) leadOnce(ctx context.Context, w *redlock.Watch, early 
 	if t == nil {
 		return false, err
 	}
-	var ended error // why the work had to stop; nil if it failed before
+	var ended error // It says why the work had to stop, and is nil if the work failed by itself.
 	candidature, withdraw := context.WithCancel(ctx)
 	defer withdraw()
 	r.lead(candidature, t, func(term context.Context) {
-		defer context.AfterFunc(term, endWarmup)() // a controller's workers run until their queue ends
+		defer context.AfterFunc(term, endWarmup)() // A controller's workers run until the context of its warm-up ends their queue.
 		if err = starter.Start(term); err == nil {
-			<-term.Done() // it may have left its work to other goroutines
+			<-term.Done() // The Starter may have left its work to other goroutines.
 		}
 		if ended = context.Cause(term); ended == nil || !r.restarts {
 			withdraw()
 		}
 	})
-	if !r.restarts && ctx.Err() == nil && t.Returned().Err() == nil { // a manager that is stopping waits for the work
+	// Start reports a loss early only while ctx lasts, because a manager that is stopping must wait for the work.
+	if !r.restarts && ctx.Err() == nil && t.Returned().Err() == nil {
 		early <- fmt.Errorf("election %s: %w, and the work may still run", r.lease, ErrLost)
 	}
 	r.waitUntilEligible(candidature, w, t)

@@ -26,7 +26,7 @@ type member struct {
 	link *bubble.Link
 	m    *redlock.Manager
 	stop context.CancelFunc
-	err  chan error // of Start
+	err  chan error // It receives the result of Start.
 }
 
 // join starts a member of the election ns/name. construct returns its ElectedRunnable. It is stopped when the test ends.
@@ -100,7 +100,8 @@ func TestRunnableReturnsAtOnceWhenTheLeaseIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := bubble.Redis(t)
 		release := make(chan struct{})
-		a := join(t, server, "a", once(func(context.Context) error { <-release; return nil })) // it ignores its context
+		// This work ignores its context.
+		a := join(t, server, "a", once(func(context.Context) error { <-release; return nil }))
 		time.Sleep(time.Second)
 		server.Del(leaseKey)
 		begin := time.Now()
@@ -235,7 +236,7 @@ func TestWarmupEndsBeforeTheElectionAndItsContextWithTheTerm(t *testing.T) {
 							t.Error("what was warmed up has ended before the term")
 						}
 						<-ctx.Done()
-						select { // as a controller's workers do
+						select { // A controller's workers wait in the same way.
 						case <-warm.Done():
 						case <-time.After(time.Minute):
 							t.Error("what was warmed up outlives the term")

@@ -20,7 +20,7 @@ func TestStepDownHandsOverAndStaysOutForAWhile(t *testing.T) {
 		h := newHistory()
 		var cause error
 		a := newCandidate(t, h, server, "a", func(c *Config) {
-			c.ReleaseOnCancel = false // StepDown releases anyway
+			c.ReleaseOnCancel = false // StepDown releases the lease anyway.
 			c.Callbacks.OnStartedLeading = func(ctx context.Context) {
 				<-ctx.Done()
 				cause = context.Cause(ctx)
@@ -134,7 +134,7 @@ func TestRequestStepDownHandsOverGracefully(t *testing.T) {
 		server, _ := bubble.Redis(t)
 		h := newHistory()
 		a := newCandidate(t, h, server, "a", func(c *Config) {
-			c.ReleaseOnCancel = false // StepDown releases anyway
+			c.ReleaseOnCancel = false // StepDown releases the lease anyway.
 			c.Callbacks.OnStartedLeading = func(ctx context.Context) {
 				<-ctx.Done()
 				if epoch, _ := EpochFrom(ctx); epoch == 1 && !errors.Is(context.Cause(ctx), ErrSteppedDown) {
@@ -151,7 +151,7 @@ func TestRequestStepDownHandsOverGracefully(t *testing.T) {
 		if err := RequestStepDown(t.Context(), b.m, "ns", "name"); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(62*time.Second + 10*time.Millisecond) // one RetryPeriod, and the work
+		time.Sleep(62*time.Second + 10*time.Millisecond) // This covers one RetryPeriod and the time of the work.
 		if !b.IsLeader() {
 			t.Fatalf("b does not lead: %v", h)
 		}

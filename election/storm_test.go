@@ -73,7 +73,7 @@ func testRedlock(t *testing.T, epochs bool) {
 		if !a.IsLeader() || a.Epoch() != epoch(1) || h.of("a", "started")[0].epoch != epoch(1) {
 			t.Fatalf("a does not lead under epoch %d: %v", epoch(1), h)
 		}
-		linksOfA[0].Silence() // a minority
+		linksOfA[0].Silence() // a loses a minority of the nodes.
 		linksOfB[0].Silence()
 		time.Sleep(time.Minute)
 		if !a.IsLeader() || b.IsLeader() {
@@ -88,7 +88,7 @@ func testRedlock(t *testing.T, epochs bool) {
 		if l, err := b.ReadLeader(t.Context()); err != nil || l.Identity != "b" || l.Transitions != 1 || l.Epoch != epoch(2) {
 			t.Errorf("the lease says %+v, %v", l, err)
 		}
-		linksOfB[1].Cut() // the majority
+		linksOfB[1].Cut() // b has now lost the majority.
 		time.Sleep(10*time.Second + time.Millisecond)
 		if b.IsLeader() || len(h.of("b", "stopped")) != 1 {
 			t.Fatalf("b leads without a majority: %v", h)

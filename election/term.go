@@ -11,14 +11,14 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// term is a candidate.Term, with what orders the callbacks.
+// term adds to a candidate.Term the channels that keep the callbacks in order.
 type term struct {
 	*candidate.Term
 
-	proclaiming chan struct{} // holds a token during a Proclaim, and until the term is noted
-	began       chan struct{} // closed when OnStartedLeading is called
-	done        chan struct{} // closed when the lease is lost or released; the work may still run after a loss
-	err         error         // why the term did not end in an orderly way; valid after done is closed
+	proclaiming chan struct{} // It holds a token until the term is recorded, and during each Proclaim.
+	began       chan struct{} // It is closed when OnStartedLeading is called.
+	done        chan struct{} // It is closed when the lease is lost or released. After a loss, the work may still run.
+	err         error         // It says why the term did not end in an orderly way. Read it only after done is closed.
 }
 
 func newTerm(won *candidate.Term) *term {
@@ -46,7 +46,7 @@ func EpochFrom(ctx context.Context) (epoch uint64, ok bool) {
 // run then.
 func (e *Elector) lead(ctx context.Context, t *term, work func(context.Context)) {
 	defer close(t.done)
-	defer t.LeaveToExpire() // also if a callback panics
+	defer t.LeaveToExpire() // The renewals must end even if a callback panics.
 	workCtx := t.Begin(ctx)
 	t.SetRemedy("let the work return when its context ends; it must not wait for OnStoppedLeading, which is called only afterwards")
 	e.term.Store(t)
@@ -68,7 +68,7 @@ func (e *Elector) lead(ctx context.Context, t *term, work func(context.Context))
 	// 3. Stop leading, then give up the lease.
 	lost := t.End()
 	e.recordVacancy()
-	<-t.began // the lease may be lost before the goroutine of the work runs
+	<-t.began // The lease may be lost before the goroutine of the work runs, but OnStartedLeading must come first.
 	t.CallOnStoppedLeading(e.cfg.Callbacks.OnStoppedLeading)
 	if lost {
 		t.err = e.endLost(t)

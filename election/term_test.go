@@ -81,7 +81,7 @@ func TestBlockedLogDoesNotCostTheLease(t *testing.T) {
 		a := newCandidate(t, h, server, "a", func(c *Config) {
 			c.Logger = funcr.New(func(string, string) { time.Sleep(20 * time.Second) }, funcr.Options{Verbosity: 1})
 		})
-		a.link.Cut() // the end of an outage is logged too
+		a.link.Cut() // The end of an outage is logged too.
 		a.run()
 		time.Sleep(time.Second)
 		a.link.Mend()
@@ -174,7 +174,7 @@ func TestStopKeepsTheLeaseUntilTheWorkHasReturned(t *testing.T) {
 				if cause := context.Cause(ctx); !errors.Is(cause, ErrStopping) || !errors.Is(cause, why) {
 					t.Errorf("the cause for the work is %v", cause)
 				}
-				time.Sleep(time.Minute) // four times the TTL
+				time.Sleep(time.Minute) // This is four times the TTL.
 			}
 		}).run()
 		time.Sleep(time.Second)
@@ -301,7 +301,7 @@ func TestLeaseOfAnEarlierProcessWithTheSameIdentityIsNotOurs(t *testing.T) {
 		h := newHistory()
 		before := newCandidate(t, h, server, "pod-0").run()
 		time.Sleep(5 * time.Second)
-		before.link.Silence() // it crashes
+		before.link.Silence() // To Redis, this looks like a crash.
 		after := newCandidate(t, h, server, "pod-0").run()
 		ttl := server.TTL(leaseKey)
 		time.Sleep(ttl - time.Millisecond)
@@ -326,7 +326,7 @@ func TestTermHasOneEpoch(t *testing.T) {
 		a := newCandidate(t, h, server, "a").run()
 		time.Sleep(5 * time.Second)
 		a.link.Cut()
-		server.FastForward(15 * time.Second) // its clock jumps
+		server.FastForward(15 * time.Second) // The clock of the server jumps.
 		b := newCandidate(t, h, server, "b").run()
 		time.Sleep(time.Second)
 		b.end()

@@ -25,7 +25,7 @@ const leaseDuration = 6 * time.Second
 type shard struct {
 	candidates [2]*Elector
 	leading    atomic.Int32
-	overlaps   atomic.Int32 // times that both led
+	overlaps   atomic.Int32 // It counts how often both candidates led at once.
 }
 
 func newShard(t *testing.T, i int, managers [2]*redlock.Manager) *shard {
@@ -87,7 +87,7 @@ func TestThousandElectorsSurviveARestartOfRedis(t *testing.T) {
 	server.Restart()
 	begin := time.Now()
 	awaitAll(t, all, "led again", func(s *shard) bool { return s.leading.Load() == 1 && s.epoch() > 0 })
-	time.Sleep(time.Until(begin.Add(leaseDuration))) // by now every loss has been noticed
+	time.Sleep(time.Until(begin.Add(leaseDuration))) // After this, every loss has been noticed.
 	for i, s := range all {
 		if n := s.overlaps.Load(); n > 0 {
 			t.Errorf("shard %d had two leaders %d times", i, n)

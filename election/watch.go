@@ -37,10 +37,10 @@ func Watch(ctx context.Context, m *redlock.Manager, namespace, name string) <-ch
 		defer close(out)
 		watch(ctx, m, keys, func(l Leader) {
 			select {
-			case <-out: // not received yet, and out of date
+			case <-out: // The reader has not taken the last value, which is now out of date.
 			default:
 			}
-			out <- l // does not block: this goroutine is the only sender
+			out <- l // This does not block, because this goroutine is the only sender.
 		})
 	}()
 	return out

@@ -87,7 +87,7 @@ func TestWatchWithoutSubscriptionsPollsEveryTwoSeconds(t *testing.T) {
 			return false
 		})
 		time.Sleep(time.Minute)
-		if n := reads.Load(); n < 29 || n > 46 { // every 1.3s to 2s
+		if n := reads.Load(); n < 29 || n > 46 { // Watch reads every 1.3s to 2s.
 			t.Errorf("it has read the lease %d times in a minute", n)
 		}
 		a.end()

@@ -22,7 +22,7 @@ func DelayKeys(key string) (record, timer, history string) {
 	return name + ":term", name + ":timer", name + ":history"
 }
 
-// The places of the record and the timer in ScriptKeys.
+// RecordKey and TimerKey are the indexes of the record and the timer in the result of ScriptKeys.
 const RecordKey, TimerKey = 2, 3
 
 // ScriptKeys returns the keys of History and of the scripts in Delayed: see lib/node.lua. counterKey may be "".
@@ -36,8 +36,8 @@ type Expectation string
 
 const (
 	ExpectNothing Expectation = ""
-	ExpectSeen    Expectation = "seen"   // the caller has seen one there
-	ExpectAlways  Expectation = "always" // the server may have forgotten everything
+	ExpectSeen    Expectation = "seen"   // The caller has seen a record on this server.
+	ExpectAlways  Expectation = "always" // The server may have forgotten everything.
 )
 
 // AnyReplID is the ConfirmedReplID of a caller that needs no confirmation by replicas.
@@ -45,8 +45,8 @@ const AnyReplID = "*"
 
 // The last argument of a script in Delayed is what INFO has said outside the script, or one of these.
 const (
-	AskInfo     = ""        // the script calls INFO, and fails with the code NoInfo if the server refuses that
-	WithoutInfo = "refused" // the script does without
+	AskInfo     = ""        // The script calls INFO, and fails with the code NoInfo if the server refuses that.
+	WithoutInfo = "refused" // The script does not call INFO.
 )
 
 // NoInfo is the code of an error: see AskInfo.
@@ -55,14 +55,14 @@ const NoInfo = "NOINFO"
 // Evidence is what a caller knows of a lease on one node. A ReplID is a replication ID, which changes when a server restarts or is
 // promoted.
 type Evidence struct {
-	Entry           string        // of the term in the history, or ""
-	TTL             time.Duration // of a delay
-	Margin          time.Duration // by which every timer outlasts its TTL
-	Seen            uint64        // the highest value of the counter on this node
-	SeenReplID      string        // of the server that had this value, or ""
-	Known           uint64        // the highest fencing token anywhere
+	Entry           string        // This is the term's entry in the history, or "".
+	TTL             time.Duration // A delay lasts this long.
+	Margin          time.Duration // Every timer outlasts its TTL by this much.
+	Seen            uint64        // This is the highest counter that the caller has seen on this node.
+	SeenReplID      string        // It names the server that had this counter, or is "".
+	Known           uint64        // This is the highest fencing token that the caller knows from any node.
 	Expect          Expectation
-	ConfirmedReplID string // of the server whose writes the replicas have confirmed
+	ConfirmedReplID string // It names the server whose writes the replicas have confirmed.
 	Request         Request
 }
 
@@ -76,20 +76,21 @@ func (e Evidence) Args() []Arg {
 
 // Report is the reply of a script in Delayed.
 type Report struct {
-	Result Reply // of the plain script
+	Result Reply // This is the reply that the script gives without a lock delay.
 
-	Delay time.Duration // for which nobody can acquire the lease although nobody has it
-	Why   string        // of the Delay, for people
-	Nonce string        // whose release ends the Delay
+	Delay time.Duration // For this long nobody can acquire the lease, although nobody has it.
+	Why   string        // It explains the Delay to people.
+	Nonce string        // A release with this token ends the Delay.
 
 	Counter     uint64
-	Restored    bool          // the script has raised the counter, and there is evidence of a loss
-	TTL         time.Duration // of the last term; 0 without a record
-	ReplID      string        // "" for a server without an ID: see Server
-	Unconfirmed bool          // the delay begins again until a caller names ReplID as its ConfirmedReplID
+	Restored    bool          // The script has raised the counter, and there is evidence of a loss.
+	TTL         time.Duration // This is the TTL of the last term, or 0 without a record.
+	ReplID      string        // It is "" for a server without an ID: see Server.
+	Unconfirmed bool          // The delay begins again until a caller names ReplID as its ConfirmedReplID.
 
-	Better   int  // see Result
-	Reserved bool // likewise
+	// These two mean the same as in the type Result.
+	Better   int
+	Reserved bool
 
 	// These two are exact only for a Request with a LeaseName.
 	RunID     string

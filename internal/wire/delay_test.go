@@ -21,11 +21,11 @@ import (
 type scenario struct {
 	name         string
 	before       string
-	call         string // acquire, copy, prove, renew, release or read; then the token, and the identity
+	call         string // It is acquire, copy, prove, renew, release or read, followed by the token and the identity.
 	caller       Evidence
-	noRights     bool   // for the record and the timer
-	info         string // further lines of INFO, which come first
-	after, reply string // after is "" if nothing changes
+	noRights     bool   // The user has no rights for the record and the timer.
+	info         string // These lines come before the others in the reply to INFO.
+	after, reply string // The field after is "" if nothing changes.
 }
 
 const (

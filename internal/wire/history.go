@@ -8,10 +8,10 @@ import (
 
 // Entry is a term in the history: see lib/history.lua.
 type Entry struct {
-	ID         string // the same on all nodes
-	Start, End int64  // in ms since 1970
-	Fence      uint64 // 0 if the node does not know it
-	Reason     string // letters, digits and spaces; "" before the end
+	ID         string // It is the same on all nodes.
+	Start, End int64  // They count milliseconds since 1970.
+	Fence      uint64 // It is 0 if the node does not know it.
+	Reason     string // It has only letters, digits and spaces, and is "" until the term ends.
 	Identity   string
 }
 
@@ -36,7 +36,7 @@ func ParseHistory(reply Reply) (entries []Entry) {
 			e.Start, _ = strconv.ParseInt(f[1], 10, 64)
 			e.End, _ = strconv.ParseInt(f[3], 10, 64)
 			if e.Fence, _ = strconv.ParseUint(f[2], 10, 64); i == 1 && e.Fence == 0 && e.Reason == "" {
-				e.Fence = counter // agreed in a second round
+				e.Fence = counter // The nodes agreed on this token in a second round, after the entry was written.
 			}
 			entries = append(entries, e)
 		}

@@ -8,10 +8,10 @@ import (
 // Request is what a candidate adds to a read or an acquisition with a lock delay. None of it is part of the API of leases: see package
 // hook. The zero Request adds nothing.
 type Request struct {
-	Rank       int64 // higher is better
+	Rank       int64 // A higher rank is better.
 	HasRank    bool
-	HasYielded bool   // the candidate has left the free lease to better ones for long enough
-	Identity   string // of a reader, which may be the successor that the lease is reserved for
+	HasYielded bool   // The candidate has left the free lease to better ones for long enough.
+	Identity   string // It names a reader, which may be the successor that the lease is reserved for.
 
 	// IsSecondary says that another store decides who leads. AddressTTL and ReplicaAcks then do not apply, a read asks no holder to step
 	// down, and a lease is renewed only on the server that has granted it.
@@ -34,7 +34,7 @@ type Request struct {
 // CopyRequest is the argument of copy.lua.
 type CopyRequest struct {
 	Epoch uint64
-	Began time.Time // all copies of a term share an entry in the history
+	Began time.Time // All copies of a term have the same time, so that they share an entry in the history.
 
 	// IsVacancyCheck says that no term has begun yet. The caller only wants to know that the last one has ended, so a lock delay refuses it.
 	IsVacancyCheck bool
@@ -49,15 +49,15 @@ func (r Request) rank() string {
 
 // Result is what the nodes have answered to a Request.
 type Result struct {
-	Better    int  // better ranks that a node knows of; after an acquisition, only if they have refused it
-	Reserved  bool // the lease is reserved for this candidate
-	Requested bool // its holder has been asked to release it
+	Better    int  // It counts the better ranks that a node knows of. An acquisition counts them only if it was refused for them.
+	Reserved  bool // The lease is reserved for this candidate.
+	Requested bool // The holder has been asked to release the lease.
 }
 
 // Ending is what a candidate adds to a release, for the history.
 type Ending struct {
-	Rank   int64  // the script tells by it whether a better candidate was the reason
-	Result string // instead of a reason: letters, digits and spaces. It may be ""
+	Rank   int64  // The script uses it to tell whether a better candidate was the reason.
+	Result string // It replaces the reason, unless it is "". It has only letters, digits and spaces.
 	Effect Effect
 }
 
@@ -66,8 +66,8 @@ type Effect uint8
 
 const (
 	EndEntry      Effect = iota
-	DropEntry            // the term has run nothing
-	DeleteHistory        // the job is forgotten
+	DropEntry            // The term has run nothing.
+	DeleteHistory        // The job is forgotten.
 )
 
 // ForgottenReason is the Entry.Reason by which end_entry in lib/history.lua knows DeleteHistory.

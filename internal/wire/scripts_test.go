@@ -35,13 +35,13 @@ func TestScriptsNameTheirKeysLiterally(t *testing.T) {
 	call := regexp.MustCompile(`redis\.p?call\(\s*'(\w+)',\s*([^,)\s]+)`)
 	for name, s := range allScripts {
 		calls := call.FindAllStringSubmatch(s.Text, -1)
-		text := strings.ReplaceAll(s.Text, "redis.call('TIME')", "") // has no key
+		text := strings.ReplaceAll(s.Text, "redis.call('TIME')", "") // TIME takes no key.
 		if n := len(regexp.MustCompile(`redis\.p?call`).FindAllString(text, -1)); n != len(calls) {
 			t.Errorf("%s.lua has %d calls, of which %d could be read", name, n, len(calls))
 		}
 		for _, c := range calls {
 			switch command, key := c[1], c[2]; {
-			case command == "PUBLISH" || command == "INFO": // have no key
+			case command == "PUBLISH" || command == "INFO": // These commands take no key.
 			case !regexp.MustCompile(`^KEYS\[\d\]$`).MatchString(key):
 				t.Errorf("%s.lua calls %s with %s", name, command, key)
 			}

@@ -28,8 +28,8 @@ func (i Info) IsReplica() bool { return i["role"] == "slave" || i["role"] == "re
 //
 // Scripts have the same rule in lib/node.lua, and a test compares the two.
 type Server struct {
-	ReplID string // names the history of its data: it changes with a restart, a promotion, and the first replica
-	RunID  string // names its process: it changes with a restart
+	ReplID string // It names the history of the data, and changes with a restart, a promotion, and the first replica.
+	RunID  string // It names the process, and changes with a restart.
 }
 
 // Server returns who has sent the reply.

@@ -17,7 +17,7 @@ const TokenLength = 40
 // error.
 func NewToken() string {
 	var b [TokenLength / 2]byte
-	rand.Read(b[:]) // never fails: the runtime ends the process instead
+	rand.Read(b[:]) // It never returns an error, because the runtime ends the process instead.
 	var text [TokenLength]byte
 	hex.Encode(text[:], b[:])
 	return string(text[:])
@@ -27,18 +27,18 @@ func NewToken() string {
 type Form int
 
 const (
-	Bare    Form = iota // the token alone, as other Redlock clients write it
-	Pending             // token::metadata, until a majority has agreed on the fencing token
-	Full                // token:fence:metadata, or token:fence.revision:metadata
+	Bare    Form = iota // The value is the token alone, as other Redlock clients write it.
+	Pending             // The value is token::metadata, until a majority has agreed on the fencing token.
+	Full                // The value is token:fence:metadata, or token:fence.revision:metadata.
 )
 
 // Value is the stored value of a lease.
 type Value struct {
 	Form      Form
-	Token     string // different for every acquisition
-	Requested bool   // the holder is asked to release the lease: '!' replaces the first colon
+	Token     string // Every acquisition has a new one.
+	Requested bool   // The holder is asked to release the lease. A '!' then replaces the first colon.
 	Fence     uint64
-	Revision  uint64 // of the metadata; 0 if it was never replaced
+	Revision  uint64 // It grows when the metadata is replaced, and is 0 before that.
 	Metadata  string
 }
 
