@@ -35,7 +35,7 @@ func Install(cluster *rest.Config, waits bool, log Log) *Monitor {
 	return m
 }
 
-// probeTransport sends a probe over the connections of an informer. A client with its own Dial or Proxy shares them with no other.
+// probeTransport sends a probe through the transport of an informer. A client with its own Dial or Proxy shares that with no other.
 type probeTransport struct {
 	monitor *Monitor
 	next    http.RoundTripper
