@@ -16,7 +16,8 @@
 //
 // Every request is sent at once. If it fails in an outage, it waits until the server serves any request again:
 //
-//   - The watch of an informer waits for as long as that takes, and is then repeated.
+//   - The watch of an informer waits for as long as that takes, and is then repeated. If nobody can cancel it, it ends after 15s
+//     without an event, so that its informer can stop or watch again.
 //   - The list with which an informer refreshes its cache waits for 15s at most.
 //   - A request with the context of a leader waits for 15s at most, and not while that leader stops. That is the context of
 //     Reconcile, of a Runnable or of OnStartedLeading under any election of this module, shards included.
@@ -34,7 +35,7 @@
 // lists one object of an informer's resource. While requests wait, one of them is repeated every 500ms, however many they are.
 //
 // If a connection serves no request for 10s, it is closed, and so are those of all informers. The clients then connect again, and may
-// reach a server that works.
+// reach a server that works. Nothing is closed if the server's address has a path, because other clusters then share the connection.
 package apiwait
 
 import (

@@ -15,9 +15,9 @@ import (
 	"github.com/ndyakov/go-redlock/internal/kube/kubelease"
 )
 
-// WrapTransport is for rest.Config.Wrap. It does what apiwait.Enable does, but only while RunOrDie runs with Redis. Prefer
-// apiwait.Enable, which also works without an address of Redis. Without either, the informers of a leader that has lived through an
-// outage back off, and may see no change for a minute.
+// WrapTransport is for rest.Config.Wrap. It lets requests wait out an outage of the API server, but only while RunOrDie runs with Redis.
+//
+// Deprecated: Use apiwait.Enable, which does the same, and also works without an address of Redis.
 func (e *Elector) WrapTransport(next http.RoundTripper) http.RoundTripper {
 	return &transport{elector: e, next: next}
 }
@@ -65,6 +65,7 @@ func (e *Elector) newAPIServer(lease *rl.LeaseLock, leaseDuration time.Duration,
 		}
 		api.host, api.leases = server.Host, leases
 		monitor = e.monitorOf(server.Host) // The program may give WrapTransport only to the clients of its informers.
+		monitor.RecordAddress(server)
 	}
 	api.election = kubeapi.NewElection(kubeapi.ElectionConfig{
 		Monitor:       monitor,

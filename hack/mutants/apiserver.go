@@ -3,9 +3,10 @@ package main
 const (
 	leaderStays    = "test/sim/orlease.TestLeaderStays"
 	leaderReplaced = "test/sim/orlease.TestLeaderThatCannotWorkIsReplaced"
-	verdicts       = "internal/kube/kubeapi.TestOutageFollowsFromTheRecentAnswers"
-	reconnects     = "internal/kube/kubeapi.TestAllConnectionsToAServerThatServesNothingAreReplaced"
-	requestsWait   = "internal/kube/kubeapi.TestFailedRequestWaitsAsItsSenderCanBear"
+	inKubeAPI      = "internal/kube/kubeapi."
+	verdicts       = inKubeAPI + "TestOutageFollowsFromTheRecentAnswers"
+	reconnects     = inKubeAPI + "TestAllConnectionsToAServerThatServesNothingAreReplaced"
+	requestsWait   = inKubeAPI + "TestFailedRequestWaitsAsItsSenderCanBear"
 )
 
 // apiServerMutants break the rules of docs/design/api-server.md.
@@ -49,6 +50,24 @@ var apiServerMutants = []mutant{
 	{"a write is repeated after its term", "internal/kube/kubeapi.TestWriteIsNotRepeatedIfItsTermEndsWithTheOutage", "internal/kube/kubeapi/transport.go", []string{
 		"!s.isWorking(waiting)",
 		"waiting.Err() != nil"}},
+	{"an old informer cannot stop", inKubeAPI + "TestInformerThatCannotCancelItsWatchStopsInAnOutage", "internal/kube/kubeapi/transport.go", []string{
+		" || waiting.Done() == nil",
+		""}},
+	{"an old informer backs off", inKubeAPI + "TestInformerThatCannotCancelItsWatchDoesNotBackOff", "internal/kube/kubeapi/transport.go", []string{
+		"return emptyWatch(r, answer), nil",
+		"return final(answer, err)"}},
+	{"one cluster closes the connection of all", inKubeAPI + "TestClusterThatFailsLeavesTheOthersOfItsGatewayAlone", "internal/kube/kubeapi/livez.go", []string{
+		"m.RecordAddress(server)",
+		""}},
+	{"probes queue for a credential plugin", inKubeAPI + "TestPluginThatHangsHoldsOneProbeAndNoInformer", "internal/kube/kubeapi/livez.go", []string{
+		"!l.awaitsCredentials.CompareAndSwap(false, true)",
+		"false"}},
+	{"a probe has a replaced token", inKubeAPI + "TestFailureOfLivezIsDoubtedWithTheCurrentToken", "internal/kube/kubeapi/livez.go", []string{
+		`header.Set("Authorization", *latest)`,
+		""}},
+	{"metrics hide a lost etcd", inKubeAPI + "TestConnectionToAServerWithoutEtcdIsReplacedThoughMetricsAreServed", "internal/kube/kubeapi/request.go", []string{
+		"!corePath.MatchString(path)",
+		"false"}},
 	{"a dry run deposes the leader", leaderStays, "internal/kube/kubelock/orlease.go", []string{
 		"if s.object == nil { //",
 		"if true { //",

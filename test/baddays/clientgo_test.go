@@ -72,6 +72,7 @@ type wrappedLeases struct {
 // runElector is a program without a manager. It exits when its term ends.
 func (o *operator) runElector(ctx context.Context, w way) error {
 	if w == withAWrappedElector {
+		//lint:ignore SA1019 Released programs still use it.
 		o.cluster.Wrap(o.elector.WrapTransport)
 	} else {
 		apiwait.Enable(o.cluster)

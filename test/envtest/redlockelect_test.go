@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
+	"github.com/ndyakov/go-redlock/apiwait"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 	"github.com/ndyakov/go-redlock/redlockelect"
@@ -37,7 +38,7 @@ func (p *clientGoProgram) start(t *testing.T, identity, redis string) (stop func
 		flags := flag.NewFlagSet("", flag.PanicOnError)
 		var leader redlockelect.Elector
 		leader.BindFlags(flags)
-		cluster.Wrap(leader.WrapTransport)
+		apiwait.Enable(cluster)
 		runOrDie = leader.RunOrDie
 		_ = flags.Parse([]string{"--leader-elect-redis", redis})
 	}

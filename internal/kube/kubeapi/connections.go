@@ -1,6 +1,7 @@
 package kubeapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"io"
@@ -9,7 +10,9 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
+	"net/url"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -51,7 +54,7 @@ func (m *Monitor) sendWatch(next http.RoundTripper, r *http.Request) (*http.Resp
 	if err != nil || answer.StatusCode != http.StatusOK {
 		return answer, err
 	}
-	m.update(func() { m.watches[w], m.hasWatched = struct{}{}, true })
+	m.update(func() { m.watches[w], m.lastWatch = struct{}{}, w })
 	stop := m.supervise()
 	w.forget = func() {
 		m.update(func() { delete(m.watches, w) })
@@ -76,11 +79,25 @@ func (m *Monitor) anyWatch() *openWatch {
 	return slices.Collect(maps.Keys(m.watches))[rand.N(len(m.watches))]
 }
 
+// sampleWatch returns a watch whose resource a probe can list. It prefers an open one, and returns nil if there has never been any.
+func (m *Monitor) sampleWatch() *openWatch {
+	open := m.anyWatch()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return cmp.Or(open, m.lastWatch)
+}
+
 // HasWatched reports whether this process has a cache, which a restore of etcd would spoil.
 func (m *Monitor) HasWatched() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.hasWatched
+	return m.lastWatch != nil
+}
+
+// RecordAddress tells m the address of its server. One with a path leads to a gateway, whose connections the clients of other clusters
+// share. So m never closes them.
+func (m *Monitor) RecordAddress(server *url.URL) {
+	m.update(func() { m.isBehindGateway = strings.Trim(server.Path, "/") != "" })
 }
 
 // reconnectIfDue closes a connection that serves nothing. HTTP/2 would keep it open for as long as the server answers pings. The
@@ -95,6 +112,7 @@ func (m *Monitor) reconnectIfDue() {
 			delete(m.suspects, conn)
 		}
 	}
+	isShared := m.isBehindGateway
 	if len(overdue) > 0 {
 		others = slices.Collect(maps.Keys(m.suspects))
 		for w := range m.watches {
@@ -104,7 +122,7 @@ func (m *Monitor) reconnectIfDue() {
 	log := m.logger()
 	m.mu.Unlock()
 
-	if closeAll(overdue) {
+	if !isShared && closeAll(overdue) {
 		closeAll(others)
 		m.update(func() { m.history.silence.reconnects++ })
 		log("Connecting to the API server again: it serves no request on the open connection", "after", patience.Round(time.Second).String())

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -51,26 +52,31 @@ func (p pipes) dial(context.Context, string, string) (net.Conn, error) {
 	}
 }
 
-// serve runs an HTTP/2 server with four streams on each connection. It always serves watches, as a server without etcd does. fail gets
-// all other requests on the connections of the first ten seconds.
+// isOldKey marks the requests on the connections of the first ten seconds.
+type isOldKey struct{}
+
+// serve always serves watches, as a server without etcd does. fail gets all other requests on the connections of the first ten seconds.
 func serve(t *testing.T, fail http.HandlerFunc) *rest.Config {
-	type isOldKey struct{}
+	return listen(t, func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Query().Has("watch"):
+			w.(http.Flusher).Flush()
+			<-r.Context().Done()
+		case r.Context().Value(isOldKey{}).(bool):
+			fail(w, r)
+		}
+	})
+}
+
+// listen runs an HTTP/2 server with four streams on each connection.
+func listen(t *testing.T, handle http.HandlerFunc) *rest.Config {
 	listener, protocols, begin := pipes{make(chan net.Conn), make(chan struct{})}, new(http.Protocols), time.Now()
 	protocols.SetUnencryptedHTTP2(true)
 	server := &http.Server{
-		Protocols: protocols, HTTP2: &http.HTTP2Config{MaxConcurrentStreams: 4},
+		Protocols: protocols, HTTP2: &http.HTTP2Config{MaxConcurrentStreams: 4}, Handler: handle,
 		ConnContext: func(ctx context.Context, _ net.Conn) context.Context {
 			return context.WithValue(ctx, isOldKey{}, time.Since(begin) < 10*time.Second)
 		},
-		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			switch {
-			case r.URL.Query().Has("watch"):
-				w.(http.Flusher).Flush()
-				<-r.Context().Done()
-			case r.Context().Value(isOldKey{}).(bool):
-				fail(w, r)
-			}
-		}),
 	}
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(func() {
@@ -87,7 +93,7 @@ func openWatches(t *testing.T, cluster *rest.Config, n int) *atomic.Int32 {
 	must.Succeed(t, err)
 	var ended atomic.Int32
 	for range n {
-		answer, err := client.Get("http://api/api/v1/pods?watch=true&allowWatchBookmarks=true")
+		answer, err := client.Get(cluster.Host + "/api/v1/pods?watch=true&allowWatchBookmarks=true")
 		must.Succeed(t, err)
 		go func() {
 			_, _ = io.Copy(io.Discard, answer.Body)
@@ -119,6 +125,107 @@ func TestAllConnectionsToAServerThatServesNothingAreReplaced(t *testing.T) {
 	}
 }
 
+func TestConnectionToAServerWithoutEtcdIsReplacedThoughMetricsAreServed(t *testing.T) {
+	for _, hasLease := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := serve(t, func(_ http.ResponseWriter, r *http.Request) {
+				if !strings.HasPrefix(r.URL.Path, "/apis/metrics.k8s.io/") {
+					<-r.Context().Done()
+				}
+			})
+			m := Install(cluster, true, logr.Discard().Info)
+			ended, client := openWatches(t, cluster, 1), must.Get(rest.HTTPClientFor(cluster))
+			if hasLease {
+				e := newLeaseElection(m, leaseReader(cluster))
+				go func() { _ = e.Run(t.Context(), func() bool { return false }) }()
+			}
+			for range 5 {
+				if answer, err := client.Get(cluster.Host + "/apis/metrics.k8s.io/v1beta1/pods"); err == nil {
+					_ = answer.Body.Close()
+				}
+				time.Sleep(3 * time.Second)
+			}
+			if ended.Load() != 1 {
+				t.Errorf("with a Lease %t: after 15s the watch is still with that server", hasLease)
+			}
+		})
+	}
+}
+
+func TestClusterThatFailsLeavesTheOthersOfItsGatewayAlone(t *testing.T) {
+	for name, fail := range map[string]http.HandlerFunc{
+		"it hangs":       func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
+		"it answers 503": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			gateway := serve(t, func(w http.ResponseWriter, r *http.Request) {
+				if strings.HasPrefix(r.URL.Path, "/clusters/broken/") {
+					fail(w, r)
+				}
+			})
+			enter := func(path string) (*Monitor, *atomic.Int32) {
+				cluster := rest.CopyConfig(gateway)
+				cluster.Host += path
+				return Install(cluster, true, logr.Discard().Info), openWatches(t, cluster, 1)
+			}
+			healthy, ended := enter("/clusters/healthy")
+			broken, _ := enter("/clusters/broken")
+			if time.Sleep(9 * time.Second); broken.Check(t.Context()) == nil {
+				t.Errorf("%s: its check passes", name)
+			}
+			if time.Sleep(time.Minute); ended.Load() != 0 {
+				t.Errorf("%s: the watch of the other cluster has ended", name)
+			}
+			must.Succeed(t, healthy.Check(t.Context()))
+		})
+	}
+}
+
+func leaseReader(cluster *rest.Config) func(context.Context) error {
+	leases := coordinationv1.NewForConfigOrDie(cluster).Leases("ns")
+	return func(ctx context.Context) error {
+		_, err := leases.Get(ctx, "name", metav1.GetOptions{})
+		return err
+	}
+}
+
+func newLeaseElection(m *Monitor, read func(context.Context) error) *Election {
+	return NewElection(ElectionConfig{
+		Monitor: m, LeaseDuration: func() time.Duration { return defaults.lease }, ReadLease: read, Log: logr.Discard().Info,
+	})
+}
+
+func TestErrorOfTheLeaseNamesTheStatus429AndNoOther(t *testing.T) {
+	for _, c := range []struct {
+		status       int
+		retryAfter   string
+		hasTransport bool
+		names429     bool
+	}{
+		{429, "1", true, true},
+		{429, "16", true, true},
+		{429, "16", false, true},
+		{429, "", false, true},
+		{503, "16", true, false},
+		{503, "", false, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+				w.Header().Set("Retry-After", c.retryAfter)
+				w.WriteHeader(c.status)
+			})
+			if c.hasTransport {
+				Install(cluster, true, logr.Discard().Info)
+			}
+			read := leaseReader(cluster)
+			err := newLeaseElection(nil, read).Do(t.Context(), Write, read)
+			if err == nil || strings.Contains(err.Error(), "429 Too Many Requests") != c.names429 {
+				t.Errorf("%+v: the error is %v", c, err)
+			}
+		})
+	}
+}
+
 func TestConnectionThatAnswers429StaysOpen(t *testing.T) {
 	for _, hasTransport := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
@@ -129,12 +236,8 @@ func TestConnectionThatAnswers429StaysOpen(t *testing.T) {
 			if hasTransport {
 				Install(cluster, true, logr.Discard().Info)
 			}
-			ended, leases := openWatches(t, cluster, 1), coordinationv1.NewForConfigOrDie(cluster).Leases("ns")
-			read := func(ctx context.Context) error {
-				_, err := leases.Get(ctx, "name", metav1.GetOptions{})
-				return err
-			}
-			e := NewElection(ElectionConfig{LeaseDuration: func() time.Duration { return defaults.lease }, ReadLease: read, Log: logr.Discard().Info})
+			ended, read := openWatches(t, cluster, 1), leaseReader(cluster)
+			e := newLeaseElection(nil, read)
 			ctx, cancel := context.WithTimeout(t.Context(), 45*time.Second)
 			defer cancel()
 			var leading sync.WaitGroup

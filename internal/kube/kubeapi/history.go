@@ -24,7 +24,7 @@ const (
 	// startTime is how long a server that has returned may deny requests because it has not loaded its roles and resources yet.
 	startTime = 10 * time.Second
 
-	// maxWait bounds the wait of every request but a watch, so that its worker can go on with other work.
+	// maxWait bounds the wait of every request but a watch that can be cancelled, so that its worker can go on with other work.
 	maxWait = 15 * time.Second
 )
 
@@ -38,7 +38,7 @@ type trip struct {
 	// resource or one webhook.
 	isOwn bool
 
-	// isCached marks a request that the server can serve without etcd, such as a watch or a TokenReview.
+	// isCached marks a request that the server may serve without etcd, such as a watch or a TokenReview.
 	isCached bool
 }
 

@@ -32,9 +32,11 @@ type Monitor struct {
 	members    []*member
 
 	// suspects has the connections of our own requests since the last answer, each with the time of its first such request.
-	suspects   map[net.Conn]time.Time
-	watches    map[*openWatch]struct{}
-	hasWatched bool
+	suspects        map[net.Conn]time.Time
+	isBehindGateway bool
+
+	watches   map[*openWatch]struct{}
+	lastWatch *openWatch // It may have ended.
 }
 
 // NewMonitor returns a Monitor that can probe only while an Election runs on it. It does no I/O.

@@ -37,7 +37,8 @@ func TestCheckFailsOnlyWhileRequestsWould(t *testing.T) {
 		"the server refuses":  {always(refused), ".xxxxx....", ".xxxxx...."},
 		"the server hangs":    {always(hangs), "...xxx....", ".xxxxx...."},
 		"the server has 429s": {always(429), "..........", ".........."},
-		"only /livez fails":   {only(500, isLivez), "..........", ".xxxxx...."},
+		"only /livez fails":   {only(500, isLivez), "..........", ".........."},
+		"all requests fail":   {always(500), ".xxxxx....", ".xxxxx...."},
 	} {
 		for hasWatch, want := range map[bool]string{true: c.withWatch, false: c.withoutWatch} {
 			inProcess(t, noElection, func(t *testing.T, p *process) {
@@ -77,7 +78,10 @@ func TestCheckNamesAnInvalidAddress(t *testing.T) {
 }
 
 func TestCheckNoticesALostEtcdThoughSomeRequestsAreServed(t *testing.T) {
-	served := []string{watch, "GET https://api/version", "GET https://api/apis/apps/v1", "POST https://api/apis/authentication.k8s.io/v1/tokenreviews"}
+	served := []string{
+		watch, "GET https://api/version", "GET https://api/apis/apps/v1", "POST https://api/apis/authentication.k8s.io/v1/tokenreviews",
+		"GET https://api/apis/metrics.k8s.io/v1beta1/pods", "GET https://api/apis/packages.operators.coreos.com/v1/packagemanifests",
+	}
 	needsEtcd := func(r *http.Request) bool { return !slices.Contains(served, r.Method+" "+r.URL.String()) }
 	inAllSetups(t, func(t *testing.T, p *process) {
 		p.openWatch(t)
@@ -89,6 +93,18 @@ func TestCheckNoticesALostEtcdThoughSomeRequestsAreServed(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestWatchThatHasEndedStillShowsALostEtcd(t *testing.T) {
+	for fails, want := range map[string]string{"/livez": "..........", "/livez /api/v1/pods": ".xxxxxxxxx"} {
+		inProcess(t, noElection, func(t *testing.T, p *process) {
+			p.request(t.Context(), watch)
+			p.suffer(only(500, func(r *http.Request) bool { return slices.Contains(strings.Fields(fails), r.URL.Path) }), time.Hour)
+			if got := p.checks(); got != want {
+				t.Errorf("while %s fail: got %s, want %s", fails, got, want)
+			}
+		})
+	}
 }
 
 func TestInnerMonitorAlsoDoubtsLivez(t *testing.T) {

@@ -53,6 +53,9 @@ func outcomeOfStatus(code int) outcome {
 	}
 }
 
+// isAnswer reports whether err is a status that the server, or a proxy before it, has sent.
+func isAnswer(err error) bool { return errors.As(err, new(apierrors.APIStatus)) }
+
 func isUnknownCA(err error) bool { return errors.As(err, new(x509.UnknownAuthorityError)) }
 
 // errorOf returns the result of a round trip as an error, or nil for a success.

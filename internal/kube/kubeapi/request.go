@@ -16,7 +16,7 @@ const (
 	other   sender = iota // The request does not wait, because its caller may need an answer now, as a metrics collector does.
 	leader                // The request waits for maxWait, and only during its term.
 	lister                // The list of an informer waits for maxWait.
-	watcher               // The watch of an informer waits until the outage is over.
+	watcher               // The watch of an informer waits until the outage is over, or for maxWait if nobody can cancel it.
 )
 
 func senderOf(r *http.Request) sender {
@@ -40,8 +40,13 @@ func (s sender) isWorking(ctx context.Context) bool {
 	return ctx.Err() == nil && (s != leader || termkey.IsWorking(ctx))
 }
 
-// resourcePath matches the path of objects, but not that of discovery, /version or /readyz.
-var resourcePath = regexp.MustCompile(`/(api|apis/[^/]+)/[^/]+/.`)
+var (
+	// resourcePath matches the path of objects, but not that of discovery, /version or /readyz.
+	resourcePath = regexp.MustCompile(`/(api|apis/[^/]+)/[^/]+/.`)
+
+	// corePath matches the objects of the core group. Another server may answer for any other group, as it does for metrics.k8s.io.
+	corePath = regexp.MustCompile(`/api/v1/.`)
+)
 
 // tripOf describes a request of the program. Only a leader's write counts as one, because events may be stored while a webhook or a full
 // etcd stops the work.
@@ -52,7 +57,7 @@ func tripOf(r *http.Request, s sender) trip {
 	case s == leader && r.Method != http.MethodGet && !query.Has("dryRun"):
 		return trip{kind: Write}
 	default:
-		return trip{kind: Read}
+		return trip{kind: Read, isCached: r.Method == http.MethodGet && !corePath.MatchString(path)}
 	}
 }
 

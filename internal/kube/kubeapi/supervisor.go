@@ -38,9 +38,8 @@ func (m *Monitor) supervise() (stop func()) {
 	})
 }
 
+// run ends its probes with ctx. It does not wait for them, because a credential plugin ignores the context of a request.
 func (m *Monitor) run(ctx context.Context) {
-	var probes sync.WaitGroup
-	defer probes.Wait()
 	defer m.logOutage()
 	for ctx.Err() == nil {
 		m.reconnectIfDue()
@@ -48,7 +47,7 @@ func (m *Monitor) run(ctx context.Context) {
 		changed := m.view().changed
 		probe, pause := m.step()
 		if probe != nil {
-			probes.Go(func() { probe(ctx) })
+			go probe(ctx)
 		}
 		select {
 		case <-changed:

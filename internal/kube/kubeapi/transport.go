@@ -73,7 +73,7 @@ func (t *transport) send(r *http.Request, s sender) (answer *http.Response, err 
 func (t *transport) hold(r *http.Request, s sender, answer *http.Response, err error) (*http.Response, error) {
 	defer t.monitor.supervise()()
 	waiting := r.Context()
-	if s != watcher {
+	if s != watcher || waiting.Done() == nil { // An informer from before client-go v0.33 cannot cancel its watch.
 		var cancel context.CancelFunc
 		waiting, cancel = context.WithTimeout(waiting, maxWait)
 		defer cancel()
@@ -85,6 +85,9 @@ func (t *transport) hold(r *http.Request, s sender, answer *http.Response, err e
 			w.needs = tripOf(r, s).kind
 		}
 		mayRepeat := t.monitor.await(waiting, w)
+		if s == watcher && r.Context().Err() == nil && waiting.Err() != nil {
+			return emptyWatch(r, answer), nil
+		}
 		if !s.isWorking(waiting) {
 			return final(answer, err)
 		}
@@ -129,6 +132,16 @@ func final(answer *http.Response, err error) (*http.Response, error) {
 		err = errBroken
 	}
 	return answer, err
+}
+
+// emptyWatch replaces a failure by a watch that ends without an event, as one does whose time is up. The informer can then stop, or
+// open its next watch without a back-off. failure is nil if there was no answer.
+func emptyWatch(r *http.Request, failure *http.Response) *http.Response {
+	if failure != nil {
+		_ = failure.Body.Close()
+	}
+	header := http.Header{"Content-Type": {"application/json"}}
+	return &http.Response{Status: "200 OK", StatusCode: http.StatusOK, Header: header, Body: http.NoBody, Request: r}
 }
 
 // isUnsent reports whether a request has failed before it had a connection.

@@ -27,6 +27,7 @@ func isForPods(r *http.Request) bool { return r.URL.Path == "/api/v1/pods" }
 func TestFailedRequestWaitsAsItsSenderCanBear(t *testing.T) {
 	const s = time.Second
 	ofNobody := func(*process) context.Context { return context.Background() }
+	ofInformer := func(p *process) context.Context { return p.running }
 	ofTerm := func(p *process) context.Context { return p.work }
 	ofWebhook := func(p *process) context.Context {
 		return context.WithValue(p.work, http.ServerContextKey, new(http.Server))
@@ -49,7 +50,7 @@ func TestFailedRequestWaitsAsItsSenderCanBear(t *testing.T) {
 		isRepeated bool
 		takes      time.Duration
 	}{
-		"a watch waits for the whole outage":       {watch, ofNobody, always(refused), 90 * s, 200, true, 90 * s},
+		"a watch waits for the whole outage":       {watch, ofInformer, always(refused), 90 * s, 200, true, 90 * s},
 		"an informer's list is repeated":           {list, ofNobody, always(503), 8 * s, 200, true, 8 * s},
 		"that list waits for 15s at most":          {list, ofNobody, always(503), 60 * s, 503, true, 15 * s},
 		"a read of the term is repeated":           {get, ofTerm, always(503), 8 * s, 200, true, 8 * s},

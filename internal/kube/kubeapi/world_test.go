@@ -54,6 +54,7 @@ type process struct {
 	election *Election
 	cluster  *rest.Config
 	client   *http.Client
+	running  context.Context // It ends with the test.
 	work     context.Context
 	lease    heldLease
 	ended    chan error // It gets the result of Run.
@@ -85,7 +86,8 @@ func inProcess(t *testing.T, d durations, test func(*testing.T, *process)) {
 		p := &process{fault: always(http.StatusOK), requests: make(map[string]int), ended: make(chan error, 1)}
 		p.cluster = &rest.Config{Host: "https://api", Transport: p}
 		p.Monitor = p.install(t)
-		p.work = context.WithValue(t.Context(), termkey.Key{}, &p.lease)
+		p.running = t.Context()
+		p.work = context.WithValue(p.running, termkey.Key{}, &p.lease)
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		defer running.Wait()
