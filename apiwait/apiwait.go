@@ -32,7 +32,8 @@
 // # What it costs
 //
 // While the program has an informer and sends no other requests, it asks /livez every 2s. That needs no rights. If /livez fails, it also
-// lists one object of an informer's resource. While requests wait, one of them is repeated every 500ms, however many they are.
+// lists one object of an informer's resource, or reads /version if there has never been an informer. While requests wait, one of them is
+// repeated every 500ms, however many they are.
 //
 // If a connection serves no request for 10s, it is closed, and so are those of all informers. The clients then connect again, and may
 // reach a server that works. Nothing is closed if the server's address has a path, because other clusters then share the connection.

@@ -20,10 +20,10 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
-// answering returns a cluster behind a path, as with a proxy, whose /livez has this status.
+// answering returns a cluster behind a path, as with a proxy, whose answers have this status.
 func answering(t *testing.T, status int) *rest.Config {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /cluster/livez", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
+	mux.HandleFunc("GET /cluster/", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	return &rest.Config{Host: server.URL + "/cluster"}

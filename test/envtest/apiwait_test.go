@@ -227,7 +227,7 @@ func TestLeaderLogsTheStatusOfPriorityAndFairness(t *testing.T) {
 	_ = flags.Parse([]string{"--leader-elect-redis", redistest.Start(t).Addr()})
 	var leads, hasNamedStatus atomic.Bool
 	ctx := klog.NewContext(t.Context(), funcr.New(func(_, line string) {
-		if t.Log(line); strings.Contains(line, "429 Too Many Requests") {
+		if t.Log(line); strings.Contains(line, "with 429 Too Many Requests") {
 			hasNamedStatus.Store(true)
 		}
 	}, funcr.Options{}))

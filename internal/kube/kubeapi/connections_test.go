@@ -195,37 +195,6 @@ func newLeaseElection(m *Monitor, read func(context.Context) error) *Election {
 	})
 }
 
-func TestErrorOfTheLeaseNamesTheStatus429AndNoOther(t *testing.T) {
-	for _, c := range []struct {
-		status       int
-		retryAfter   string
-		hasTransport bool
-		names429     bool
-	}{
-		{429, "1", true, true},
-		{429, "16", true, true},
-		{429, "16", false, true},
-		{429, "", false, true},
-		{503, "16", true, false},
-		{503, "", false, false},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			cluster := serve(t, func(w http.ResponseWriter, _ *http.Request) {
-				w.Header().Set("Retry-After", c.retryAfter)
-				w.WriteHeader(c.status)
-			})
-			if c.hasTransport {
-				Install(cluster, true, logr.Discard().Info)
-			}
-			read := leaseReader(cluster)
-			err := newLeaseElection(nil, read).Do(t.Context(), Write, read)
-			if err == nil || strings.Contains(err.Error(), "429 Too Many Requests") != c.names429 {
-				t.Errorf("%+v: the error is %v", c, err)
-			}
-		})
-	}
-}
-
 func TestConnectionThatAnswers429StaysOpen(t *testing.T) {
 	for _, hasTransport := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/ndyakov/go-redlock/internal/warning"
 )
 
 // ElectionConfig configures an Election.
@@ -31,6 +33,7 @@ type Election struct {
 	cfg           ElectionConfig
 	monitor       atomic.Pointer[Monitor]
 	hasStaleCache atomic.Bool
+	warnings      warning.Limit
 }
 
 // NewElection returns an Election. It does no I/O.

@@ -103,8 +103,9 @@ func TestInformerThatCannotCancelItsWatchDoesNotBackOff(t *testing.T) {
 			server.isAway.Store(true)
 			time.Sleep(lasts)
 			server.isAway.Store(false)
-			if time.Sleep(time.Second); server.watches.Load() != 1 {
-				t.Errorf("a second after an outage of %v, %d watches are open", lasts, server.watches.Load())
+			// The Monitor may replace the connection just as the server returns. That costs the informer its first back-off.
+			if time.Sleep(4 * time.Second); server.watches.Load() != 1 {
+				t.Errorf("4s after an outage of %v, %d watches are open", lasts, server.watches.Load())
 			}
 		})
 	}

@@ -2,13 +2,10 @@ package kubeapi
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/http/httptrace"
 	"sync/atomic"
 	"time"
-
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
 // leaseCall is a call of client-go for the Lease. It may take several round trips, because client-go repeats some requests.
@@ -19,9 +16,6 @@ type leaseCall struct {
 
 	// isRecorded says that the call has passed the transport of its Monitor, which records each round trip.
 	isRecorded atomic.Bool
-
-	// isThrottled says that the latest answer has asked client-go to slow down.
-	isThrottled atomic.Bool
 }
 
 type leaseCallKey struct{}
@@ -44,32 +38,21 @@ func (c *leaseCall) do(ctx context.Context, timeout time.Duration, call func(con
 	t := m.recordSend(trip{kind: c.kind, isOwn: true})
 	ctx, cancel := context.WithTimeout(context.WithValue(m.traceSuspects(ctx, t), leaseCallKey{}, c), timeout)
 	defer cancel()
-	record := func(err error) {
-		if !c.isRecorded.Load() && ctx.Err() == nil { // A call that has given up has no result, so the silence goes on.
-			m.recordResult(t, err)
-			c.isThrottled.Store(err == nil)
-		}
-	}
+	needsRecord := func() bool { return !c.isRecorded.Load() && ctx.Err() == nil } // After a timeout, the silence goes on.
 	// A client without our transport hides its round trips. If its call goes on after an answer, the server has asked it to slow down.
 	err := call(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: func() {
-		time.AfterFunc(pace, func() { record(nil) })
+		time.AfterFunc(pace, func() {
+			if needsRecord() {
+				m.recordResult(t, nil)
+				c.election.logThrottling("The API server delays requests for the Lease, probably with 429 Too Many Requests")
+			}
+		})
 	}}))
-	record(err)
-	c.election.monitor.Load().reconnectIfDue() // A follower may have no supervisor.
-	return c.explain(err)
-}
-
-// explain names the status 429 in err. client-go hides it: it pauses, tries again, and then reports only that its time is up.
-func (c *leaseCall) explain(err error) error {
-	endedInPause := err != nil && !isAnswer(err) && c.isThrottled.Load()
-	switch {
-	case apierrors.IsTooManyRequests(err), endedInPause && c.isRecorded.Load():
-		return fmt.Errorf("the API server answers 429 Too Many Requests: %w", err)
-	case endedInPause:
-		return fmt.Errorf("the API server asks to try again later, probably with 429 Too Many Requests: %w", err)
-	default:
-		return err
+	if needsRecord() {
+		m.recordResult(t, err)
 	}
+	c.election.monitor.Load().reconnectIfDue() // A follower may have no supervisor.
+	return err
 }
 
 // roundTrip is called by the outermost transport that the call passes.
@@ -83,10 +66,20 @@ func (c *leaseCall) roundTrip(t *transport, r *http.Request) (*http.Response, er
 	answer, err := t.next.RoundTrip(r)
 	if r.Context().Err() == nil {
 		m.recordResult(trip, errorOf(r, answer, err))
-		c.isThrottled.Store(err == nil && answer.StatusCode == http.StatusTooManyRequests)
+	}
+	if err == nil && answer.StatusCode == http.StatusTooManyRequests {
+		e.logThrottling("The API server answers requests for the Lease with 429 Too Many Requests")
 	}
 	if c.isProbe {
 		return final(answer, err)
 	}
 	return answer, err
+}
+
+// logThrottling names a status that client-go hides: it pauses, tries again, and at last reports only that its time is up. A follower
+// may have replaced the leader by then.
+func (e *Election) logThrottling(message string) {
+	if e.warnings.Claim(message, time.Minute) {
+		e.cfg.Log(message, "remedy", "if this lasts, give the Lease a FlowSchema with the priority level leader-election")
+	}
 }
