@@ -50,8 +50,12 @@ func (s *podServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func runOldInformer(t *testing.T, cluster *rest.Config) (stop func() time.Duration) {
 	pods := corev1client.NewForConfigOrDie(cluster).Pods("ns")
 	informer := cache.NewSharedInformer(&cache.ListWatch{
-		ListFunc:  func(o metav1.ListOptions) (runtime.Object, error) { return pods.List(context.TODO(), o) },
-		WatchFunc: func(o metav1.ListOptions) (kubewatch.Interface, error) { return pods.Watch(context.TODO(), o) },
+		ListWithContextFunc: func(_ context.Context, o metav1.ListOptions) (runtime.Object, error) {
+			return pods.List(context.TODO(), o)
+		},
+		WatchFuncWithContext: func(_ context.Context, o metav1.ListOptions) (kubewatch.Interface, error) {
+			return pods.Watch(context.TODO(), o)
+		},
 	}, new(corev1.Pod), 0)
 	// The default handler sleeps by the real clock.
 	must.Succeed(t, informer.SetWatchErrorHandler(func(*cache.Reflector, error) {}))
