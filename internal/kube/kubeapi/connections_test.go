@@ -46,10 +46,23 @@ func (p pipes) dial(context.Context, string, string) (net.Conn, error) {
 	client, server := net.Pipe()
 	select {
 	case p.conns <- server:
-		return client, nil
+		return &socket{Conn: client}, nil
 	case <-p.closed:
 		return nil, net.ErrClosed
 	}
+}
+
+// socket is a pipe that can be closed only once, as a TCP connection can. The Monitor relies on that.
+type socket struct {
+	net.Conn
+	isClosed atomic.Bool
+}
+
+func (s *socket) Close() error {
+	if s.isClosed.Swap(true) {
+		return net.ErrClosed
+	}
+	return s.Conn.Close()
 }
 
 // isOldKey marks the requests on the connections of the first ten seconds.
