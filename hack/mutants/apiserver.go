@@ -51,7 +51,7 @@ var apiServerMutants = []mutant{
 		"!s.isWorking(waiting)",
 		"waiting.Err() != nil"}},
 	{"an old informer cannot stop", inKubeAPI + "TestInformerThatCannotCancelItsWatchStopsInAnOutage", "internal/kube/kubeapi/transport.go", []string{
-		" || waiting.Done() == nil",
+		" || isEndlessWatch",
 		""}},
 	{"an old informer backs off", inKubeAPI + "TestInformerThatCannotCancelItsWatchDoesNotBackOff", "internal/kube/kubeapi/transport.go", []string{
 		"return emptyWatch(r, answer), nil",

@@ -38,7 +38,9 @@ func (c *leaseCall) do(ctx context.Context, timeout time.Duration, call func(con
 	t := m.recordSend(trip{kind: c.kind, isOwn: true})
 	ctx, cancel := context.WithTimeout(context.WithValue(m.traceSuspects(ctx, t), leaseCallKey{}, c), timeout)
 	defer cancel()
-	needsRecord := func() bool { return !c.isRecorded.Load() && ctx.Err() == nil } // After a timeout, the silence goes on.
+	// A call that has given up has no result, so the silence goes on.
+	needsRecord := func() bool { return !c.isRecorded.Load() && ctx.Err() == nil }
+
 	// A client without our transport hides its round trips. If its call goes on after an answer, the server has asked it to slow down.
 	err := call(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: func() {
 		time.AfterFunc(pace, func() {

@@ -32,7 +32,9 @@ type Monitor struct {
 	members    []*member
 
 	// suspects has the connections of our own requests since the last answer, each with the time of its first such request.
-	suspects        map[net.Conn]time.Time
+	suspects map[net.Conn]time.Time
+
+	// isBehindGateway says that other clusters may share those connections.
 	isBehindGateway bool
 
 	watches   map[*openWatch]struct{}

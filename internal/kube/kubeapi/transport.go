@@ -73,7 +73,8 @@ func (t *transport) send(r *http.Request, s sender) (answer *http.Response, err 
 func (t *transport) hold(r *http.Request, s sender, answer *http.Response, err error) (*http.Response, error) {
 	defer t.monitor.supervise()()
 	waiting := r.Context()
-	if s != watcher || waiting.Done() == nil { // An informer from before client-go v0.33 cannot cancel its watch.
+	isEndlessWatch := s == watcher && waiting.Done() == nil // An informer from before client-go v0.33 cannot cancel its watch.
+	if s != watcher || isEndlessWatch {
 		var cancel context.CancelFunc
 		waiting, cancel = context.WithTimeout(waiting, maxWait)
 		defer cancel()
@@ -85,7 +86,7 @@ func (t *transport) hold(r *http.Request, s sender, answer *http.Response, err e
 			w.needs = tripOf(r, s).kind
 		}
 		mayRepeat := t.monitor.await(waiting, w)
-		if s == watcher && r.Context().Err() == nil && waiting.Err() != nil {
+		if isEndlessWatch && waiting.Err() != nil {
 			return emptyWatch(r, answer), nil
 		}
 		if !s.isWorking(waiting) {
@@ -134,8 +135,8 @@ func final(answer *http.Response, err error) (*http.Response, error) {
 	return answer, err
 }
 
-// emptyWatch replaces a failure by a watch that ends without an event, as one does whose time is up. The informer can then stop, or
-// open its next watch without a back-off. failure is nil if there was no answer.
+// emptyWatch replaces a failure by a watch that ends without an event. To the informer, that looks like the server's usual timeout. So it
+// can stop, or open its next watch without a back-off. failure is nil if there was no answer.
 func emptyWatch(r *http.Request, failure *http.Response) *http.Response {
 	if failure != nil {
 		_ = failure.Body.Close()
