@@ -1,4 +1,4 @@
-// Package leftover names the goroutines that libraries leave behind, for goleak.
+// Package leftover finds what a fault leaves behind, and names the goroutines that libraries leave behind, for goleak.
 package leftover
 
 import "go.uber.org/goleak"
