@@ -24,15 +24,15 @@ const (
 
 // newClient returns the client for an address. The tracker is nil if the address needs no tracking.
 func (c *Config) newClient(a address, s *secrets) (client redis.UniversalClient, t *tracker, err error) {
-	credentials, err := c.credentials(a, s)
+	provider, err := c.credentials(a, s)
 	if err != nil {
 		return nil, nil, err
 	}
 	a.tls = a.tls || c.TLS || cmp.Or(c.CAFile, c.CertFile, c.KeyFile, c.ServerName) != ""
 	timeout := max(serverTimeout, c.Manager.OperationTimeout)
-	d := &dialer{address: a, secrets: s, serverName: c.ServerName, timeout: 2 * timeout} // A DNS lookup alone may take 5s.
+	d := &dialer{address: a, secrets: s, provider: provider, serverName: c.ServerName, timeout: 2 * timeout} // A DNS lookup alone may take 5s.
 	o := &redis.UniversalOptions{
-		Addrs: a.hosts, IsClusterMode: a.cluster, MasterName: a.master, DB: a.db, CredentialsProviderContext: credentials,
+		Addrs: a.hosts, IsClusterMode: a.cluster, MasterName: a.master, DB: a.db, CredentialsProviderContext: d.userAndPassword,
 		Dialer: d.dial, DialTimeout: d.timeout, ReadTimeout: timeout, ContextTimeoutEnabled: true,
 		PoolSize: poolSize, ConnMaxIdleTime: maxIdleTime,
 		// A node that refuses connections must fail at once.
@@ -43,6 +43,7 @@ func (c *Config) newClient(a address, s *secrets) (client redis.UniversalClient,
 		// can also give one connection two users.
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled, EndpointType: maintnotifications.EndpointTypeNone},
 	}
+	useOnePool(o)
 	switch {
 	case a.cluster:
 		cluster := redis.NewClusterClient(o.Cluster())
@@ -54,7 +55,6 @@ func (c *Config) newClient(a address, s *secrets) (client redis.UniversalClient,
 		// Each step of a dial has its own timeout. DialTimeout must not expire first, or go-redis would drop a Sentinel that works.
 		o.DialTimeout = time.Minute
 		o.IdentitySuffix = wire.ClientOfConnect
-		useOnePool(o)
 		client = redis.NewUniversalClient(o)
 		client.AddHook(adaptive)
 	case c.Manager.AddressTTL > 0:
@@ -70,8 +70,8 @@ func (c *Config) newClient(a address, s *secrets) (client redis.UniversalClient,
 	return client, t, nil
 }
 
-// useOnePool lets pipelines use the connections of single commands, because a new connection takes too long while Sentinels are slow. Newer
-// versions of go-redis give pipelines a pool of their own. The version in go.mod lacks that setting.
+// useOnePool lets pipelines use the connections of single commands. Newer versions of go-redis give pipelines a pool of their own, which
+// needs more connections, and cannot get them while Redis is full or Sentinels are slow. The version in go.mod lacks that setting.
 func useOnePool(o *redis.UniversalOptions) {
 	if size := reflect.ValueOf(o).Elem().FieldByName("PipelinePoolSize"); size.CanInt() {
 		size.SetInt(-1)

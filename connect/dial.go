@@ -7,14 +7,14 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"sync/atomic"
 	"syscall"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 )
+
+// errClosedAtHandshake lists the causes, because a server cannot send an error reply before the TLS handshake.
+var errClosedAtHandshake = errors.New("the TLS handshake failed (does this port have TLS, or is the server at maxclients?)")
 
 // dialer opens the connections to the servers of one address.
 type dialer struct {
@@ -25,6 +25,11 @@ type dialer struct {
 	// mustLookUp forbids the fallback to a remembered IP. See redlock.Config.AddressTTL.
 	mustLookUp bool
 	ips        knownIPs
+	throttle   throttle
+
+	// provider supplies the user and the password. providerFails means that its last call has failed.
+	provider      func(context.Context) (user, password string, err error)
+	providerFails atomic.Bool
 
 	// expectsNameless means that the last certificate was nameless. It only saves a handshake, and never changes which certificates are
 	// accepted. See nameless.go.
@@ -40,13 +45,38 @@ type verifier func(tls.ConnectionState) error
 // dial is the Dialer of a client.
 func (d *dialer) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	if d.mustLookUp {
-		return d.dialAfterLookup(ctx, addr)
+		return d.openSocket(ctx, addr, d.timeout, d.ips.dialAfterLookup)
 	}
-	return d.open(ctx, addr, d.timeout, d.ips.dial)
+	return d.openSocket(ctx, addr, d.timeout, d.ips.dial)
 }
 
-func (d *dialer) dialAfterLookup(ctx context.Context, addr string) (net.Conn, error) {
-	return d.open(ctx, addr, d.timeout, d.ips.dialAfterLookup)
+// openSocket returns a connection on which go-redis can log in. While logins at addr are throttled, the connection only repeats the last
+// refusal. go-redis would log each error of a dial, and after many of them it would dial only once a second.
+func (d *dialer) openSocket(ctx context.Context, addr string, timeout time.Duration, tcp dialTCP) (net.Conn, error) {
+	if ctx.Err() == nil && (d.providerFails.Load() || d.throttle.isRefusing(addr)) {
+		user, password, err := d.userAndPassword(ctx)
+		if err != nil {
+			return nil, err
+		}
+		current := credentials{user, password, d.secrets.sentinelPassword.read(), d.secrets.cert.read()}
+		if refused := d.throttle.admit(addr, current); refused != nil {
+			return failedSocket(refused), nil
+		}
+	}
+	conn, err := d.open(ctx, addr, timeout, tcp)
+	if err != nil {
+		d.throttle.record(addr, err)
+		return nil, err
+	}
+	idleLimit := maxIdleTime + d.timeout/2 // By then the reply has come, and the pool no longer uses the connection.
+	return newSocket(conn, idleLimit, func(err error) { d.throttle.record(addr, err) }), nil
+}
+
+// userAndPassword is the credentials provider of a client.
+func (d *dialer) userAndPassword(ctx context.Context) (user, password string, err error) {
+	user, password, err = d.provider(ctx)
+	d.providerFails.Store(err != nil)
+	return user, password, err
 }
 
 // open connects to addr, with TLS if the address says so.
@@ -103,6 +133,8 @@ func (d *dialer) openOnce(ctx context.Context, addr, serverName string, tcp dial
 		}
 		if refused := (*tls.CertificateVerificationError)(nil); errors.As(err, &refused) {
 			err = d.secrets.explainRefusal(refused)
+		} else if isClosedByServer(err) {
+			err = fmt.Errorf("%w: %w", errClosedAtHandshake, err)
 		} else {
 			err = fmt.Errorf("the TLS handshake failed (does this port have TLS?): %w", err)
 		}
@@ -118,71 +150,3 @@ type tlsConn struct {
 }
 
 func (c tlsConn) SyscallConn() (syscall.RawConn, error) { return c.socket.SyscallConn() }
-
-// handshake is a client hook. It retries and explains failed logins, and corrects the TLS ports that a Cluster client discovers.
-type handshake struct {
-	tls      bool
-	password *secret
-}
-
-func (d *dialer) handshake() handshake { return handshake{tls: d.tls, password: d.secrets.password} }
-
-func (handshake) DialHook(next redis.DialHook) redis.DialHook { return next }
-
-func (handshake) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return next
-}
-
-func (h handshake) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
-	return func(ctx context.Context, cmd redis.Cmder) error {
-		if shards, ok := cmd.(*redis.ClusterShardsCmd); ok && h.tls {
-			defer useTLSPorts(shards)
-		}
-		if name := cmd.Name(); name != "hello" && name != "auth" {
-			return next(ctx, cmd)
-		}
-		last := &cmd.Args()[len(cmd.Args())-1]
-		password, ok := (*last).(string) // Without a password, HELLO ends with a number.
-		if !ok {
-			return h.explain(next(ctx, cmd))
-		}
-		return h.explain(h.password.trySpellings(password, func(p string) error {
-			*last = p
-			err := next(ctx, cmd)
-			if redis.HasErrorPrefix(err, "unknown command") { // The server's error quotes the arguments, including the password.
-				return refusal("ERR unknown command " + cmd.Name())
-			}
-			return err
-		}))
-	}
-}
-
-// useTLSPorts corrects the reply from which go-redis v9.24 learns the nodes of a Cluster. go-redis does not know that our Dialer uses TLS,
-// so it would take each node's plain port. For a node without a plain port, it would take the port of the node that replied.
-func useTLSPorts(reply *redis.ClusterShardsCmd) {
-	for _, shard := range reply.Val() {
-		for i, node := range shard.Nodes {
-			shard.Nodes[i].Port = cmp.Or(node.TLSPort, node.Port)
-		}
-	}
-}
-
-// refusal is a Redis error whose text this package has replaced.
-type refusal string
-
-func (r refusal) Error() string { return string(r) }
-func (refusal) RedisError()     {}
-
-// explain adds the likely causes to err if the server has closed a new connection.
-func (h handshake) explain(err error) error {
-	if !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.EPIPE) {
-		return err
-	}
-	want := "TLS (write rediss://)"
-	if h.tls {
-		want = "a client certificate"
-	}
-	why := fmt.Errorf("the server closed the connection at HELLO: it may want %s, or be a proxy that does not know HELLO or has no Redis behind it", want)
-	// go-redis unwraps the error once, hence the extra wrapping. The Op "dial" tells callers that their command was not sent.
-	return fmt.Errorf("%w", &net.OpError{Op: "dial", Err: why})
-}

@@ -62,7 +62,7 @@ func (t *tracker) dial(ctx context.Context, network, addr string) (net.Conn, err
 
 // onLogin is the OnConnect of the client.
 func (t *tracker) onLogin(ctx context.Context, conn *redis.Conn) error {
-	info, err := t.askInfo(ctx, conn)
+	info, err := t.askInfo(ctx, conn.Process)
 	if err == nil && t.conns.recordLogin(info.Server()) {
 		t.pacer.request()
 	}
@@ -70,19 +70,20 @@ func (t *tracker) onLogin(ctx context.Context, conn *redis.Conn) error {
 }
 
 // askInfo sends INFO. If the server refuses the command, the result is empty. An error means that the connection has failed.
-func (t *tracker) askInfo(ctx context.Context, conn redis.Cmdable) (wire.Info, error) {
+func (t *tracker) askInfo(ctx context.Context, send redis.ProcessHook) (wire.Info, error) {
 	if !t.mayAskInfo() {
 		return nil, nil
 	}
-	text, err := conn.Info(ctx).Result()
-	if err != nil && !errors.As(err, new(redis.Error)) {
+	info := redis.NewStringCmd(ctx, "info")
+	err := send(ctx, sentOnce{info})
+	if isRefusal(err) || err != nil && !errors.As(err, new(redis.Error)) {
 		return nil, err
 	}
 	if redis.HasErrorPrefix(err, "NOPERM") {
 		now := time.Now()
 		t.refusedAt.Store(&now)
 	}
-	return wire.ParseInfo(text), nil
+	return wire.ParseInfo(info.Val()), nil
 }
 
 func (t *tracker) mayAskInfo() bool {
@@ -124,7 +125,7 @@ func (t *tracker) findStale(ctx context.Context) (stale []net.Conn) {
 	case len(open) == 0:
 	case t.knowsServer(ctx):
 		t.connectAnew(ctx, func(c *redis.Client) {
-			if info, _ := t.askInfo(ctx, c); !info.IsReplica() && info.Server().HasID() {
+			if info, _ := t.askInfo(ctx, c.Process); !info.IsReplica() && info.Server().HasID() {
 				stale = t.conns.takeStale(info.Server())
 			}
 		})
@@ -144,7 +145,7 @@ func (t *tracker) knowsServer(ctx context.Context) bool {
 	if !t.conns.hasID() {
 		ctx, cancel := context.WithTimeout(ctx, t.options.ReadTimeout)
 		defer cancel()
-		if info, _ := t.askInfo(ctx, t.client); info.Server().HasID() {
+		if info, _ := t.askInfo(ctx, t.client.Process); info.Server().HasID() {
 			t.conns.recordLogin(info.Server()) // This answer stands in for a login that has not told the ID.
 		}
 	}
@@ -176,7 +177,7 @@ func (t *tracker) hasLostAnIP(ctx context.Context, conns []net.Conn) bool {
 
 // connectAnew calls use with a client of the server that the address leads to now. It does nothing if that server is unreachable.
 func (t *tracker) connectAnew(ctx context.Context, use func(*redis.Client)) {
-	conn, err := t.dialer.dialAfterLookup(ctx, t.options.Addr)
+	conn, err := t.dialer.open(ctx, t.options.Addr, t.dialer.timeout, t.dialer.ips.dialAfterLookup)
 	if err != nil {
 		return
 	}

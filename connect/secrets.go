@@ -169,7 +169,11 @@ func (s *secrets) authenticateAtSentinel(ctx context.Context, conn *redis.Conn) 
 	if password == "" || strings.Contains(conn.String(), "FailoverClient") { // FailoverClient is what go-redis calls the primary.
 		return nil
 	}
-	return s.sentinelPassword.trySpellings(password, func(p string) error { return conn.Hello(ctx, 3, "", p, "").Err() })
+	err := s.sentinelPassword.trySpellings(password, func(p string) error { return conn.Hello(ctx, 3, "", p, "").Err() })
+	if err != nil {
+		giveUp(ctx, conn.Process)
+	}
+	return err
 }
 
 // trySpellings authenticates with the trimmed password, because an editor or a shell may have left white space around it. If the server

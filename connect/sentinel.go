@@ -35,7 +35,7 @@ func (a *adaptiveTimeout) recordRoundTrip(d time.Duration) {
 
 // dial is the Dialer of the client. go-redis does not say whether addr is a Sentinel or the primary.
 func (a *adaptiveTimeout) dial(ctx context.Context, _, addr string) (net.Conn, error) {
-	conn, err := a.dialer.open(ctx, addr, a.timeout(), a.dialer.ips.dial)
+	conn, err := a.dialer.openSocket(ctx, addr, a.timeout(), a.dialer.ips.dial)
 	if err != nil {
 		return nil, err
 	}

@@ -90,7 +90,7 @@ var refusals = []string{
 	"NOSCRIPT", "NOAUTH", "NOPERM", "WRONGPASS", "MOVED", "ASK", "TRYAGAIN", "CROSSSLOT", "READONLY", "LOADING",
 	"MASTERDOWN", "CLUSTERDOWN", "OOM", "MISCONF", "NOREPLICAS", "BUSY", "WRONGTYPE", wire.BadCounter,
 	"ERR unknown command", "ERR syntax error", "ERR invalid expire time", "ERR wrong number of arguments",
-	"ERR max number of clients reached", "ERR This instance has cluster support disabled", unauthenticatedLength,
+	"ERR max number of clients", "ERR This instance has cluster support disabled", unauthenticatedLength,
 }
 
 // isRefusal reports whether err is one of the refusals.
@@ -191,7 +191,7 @@ func isScriptCheck(err error) bool {
 // IsUnavailable reports whether a server that returns err refuses all other commands too, for now or for this client.
 func IsUnavailable(err error) bool {
 	return IsUnauthenticated(err) || slices.ContainsFunc([]string{
-		"LOADING", "BUSY", "MASTERDOWN", "CLUSTERDOWN", "ERR max number of clients reached",
+		"LOADING", "BUSY", "MASTERDOWN", "CLUSTERDOWN", "ERR max number of clients",
 	}, func(code string) bool { return hasCode(err, code) })
 }
 
