@@ -240,7 +240,7 @@ func TestReleaseIsBounded(t *testing.T) {
 		a.link.Silence()
 		begin := time.Now()
 		a.end()
-		if d := time.Since(begin); d > time.Second || a.err != nil {
+		if d := time.Since(begin); d > 2500*time.Millisecond || a.err != nil {
 			t.Fatalf("Run took %v to return %v", d, a.err)
 		}
 		if len(h.of("a", "stopped")) != 1 {

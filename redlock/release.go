@@ -37,6 +37,10 @@ const (
 // nearTime is how long the nearNodes have at least. It lets their releases arrive even if the program then exits.
 const nearTime = 5 * time.Millisecond
 
+// stallTimeout is how long the release of a term waits for a silent Redis. The process may exit next, and nobody would lead until the lease
+// expires. The time covers a stall of 2s, and then the round trip that loads the script.
+const stallTimeout = 2500 * time.Millisecond
+
 // unlock implements Unlock. ending says how a candidate ends its term, and is nil for other callers.
 func (l *Lock) unlock(ctx context.Context, ending *wire.Ending, wait releaseWait) error {
 	if l.invalid != nil {
@@ -49,11 +53,15 @@ func (l *Lock) unlock(ctx context.Context, ending *wire.Ending, wait releaseWait
 		}
 		return failed("release", l.key, ErrNotHeld)
 	}
+	timeout := l.timeout()
 	if ending != nil {
 		t.lease.entry.recordEnding(*ending, s == lost)
 		l.exchange.change(func() { l.exchange.asked.Rank = ending.Rank })
+		if s == held && !l.exchange.request().IsSecondary {
+			timeout = max(timeout, min(stallTimeout, l.opts.expiry/3))
+		}
 	}
-	err := l.release(ctx, t, s, wait)
+	err := l.release(ctx, t, s, wait, timeout)
 	if s == held {
 		l.reporter.released(t, was, err)
 	}
@@ -79,7 +87,7 @@ func (l *Lock) UnlockAfter(ctx context.Context, d time.Duration) error {
 }
 
 // release releases the lease of t on every node. The state s is that of t before Unlock.
-func (l *Lock) release(ctx context.Context, t *term, s state, wait releaseWait) error {
+func (l *Lock) release(ctx context.Context, t *term, s state, wait releaseWait, timeout time.Duration) error {
 	if err := l.m.beginOperation(context.Background()); err != nil {
 		if s == lost {
 			err = errors.Join(ErrLockLost, err)
@@ -92,7 +100,7 @@ func (l *Lock) release(ctx context.Context, t *term, s state, wait releaseWait) 
 	if wait == nearNodes {
 		leastTime = min(nearTime, leastTime)
 	}
-	undone := l.m.release(ctx, t.lease, l.timeout(), func(int) bool { return true })
+	undone := l.m.release(ctx, t.lease, timeout, func(int) bool { return true })
 	v, repliesLost := &undone.votes, 0
 	closed := undone.collect(context.Background(), undone.timeout, func(a answer) bool {
 		if transport.IsWrongType(a.err) {

@@ -125,7 +125,7 @@ func TestContextIsCancelledBeforeTheRelease(t *testing.T) {
 }
 
 // It continues after a few calls, and at the end of the validity at the latest.
-func TestReleaseDoesNotWaitForAServerThatHangs(t *testing.T) {
+func TestReleaseGivesUpOnAServerThatHangs(t *testing.T) {
 	redisnodes.InBoth(t, func(t *testing.T, s servers) {
 		m, network := s.Remote(t)
 		ops := new(opsLock)
@@ -136,7 +136,7 @@ func TestReleaseDoesNotWaitForAServerThatHangs(t *testing.T) {
 		start := time.Now()
 		a.stop()
 		<-a.done
-		if d := time.Since(start); d > time.Second+50*time.Millisecond {
+		if d := time.Since(start); d > 3*time.Second { // The read waits for 0.5s, and the release for 2.5s.
 			t.Errorf("the elector ended after %v", d)
 		}
 		if n := len(ops.since(start)); n > 3 {

@@ -337,4 +337,4 @@ var mutants = append([]mutant{
 	{"a proposed fence counts as agreed although a node knows a higher one", "redlock.TestTokenOfTheSecondRoundReplacesTheFirst", "redlock/agree.go", []string{
 		"	agreed := t.fence == a.floor\n",
 		"	agreed := true\n"}},
-}, slices.Concat(orLeaseMutants, crashMutants, apiServerMutants, fencedMutants, watchdogMutants)...)
+}, slices.Concat(orLeaseMutants, crashMutants, apiServerMutants, fencedMutants, watchdogMutants, leftoverMutants)...)

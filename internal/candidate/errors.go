@@ -1,6 +1,7 @@
 package candidate
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -49,6 +50,11 @@ func IsNoPermission(err error) bool {
 
 // RefusesUser reports whether Redis has refused the password, or the user lacks any right that a lease needs.
 func RefusesUser(err error) bool { return anyNode(err, leases.RefusesUser) }
+
+// IsTimeout reports whether a node has not answered in time.
+func IsTimeout(err error) bool {
+	return anyNode(err, func(err error) bool { return errors.Is(err, context.DeadlineExceeded) })
+}
 
 // IsClosed reports whether the Manager or a client is closed.
 func IsClosed(err error) bool {

@@ -35,6 +35,11 @@ func (s redisStore) observe(ctx context.Context) (*observation, error) {
 	}
 	before := time.Now()
 	h, err := s.readHolder(ctx)
+	if candidate.IsTimeout(err) && ctx.Err() == nil && t.held() {
+		// client-go releases the lease only after a successful read, so a holder answers for a Redis that stalls.
+		h, err = t.Holder(), nil
+		h.TTL = time.Until(t.Lease.ValidUntil())
+	}
 	if err != nil {
 		return nil, s.wrap("reading", err)
 	}
