@@ -19,7 +19,7 @@ if [ -n "${UPDATE:-}" ]; then
 fi
 "$GO" test -modfile=hack/newest.mod -tags newest -vet=off -p 4 "$@" \
 	./redlock/... ./resourcelock ./internal/kube/... ./internal/redislog ./connect ./election ./electiontest ./redlockctrl ./redlockelect \
-	./fenced ./shards/shardctrl
+	./fenced ./shards/shardctrl ./cmd/redlock/...
 "$GO" test -modfile=hack/newest.mod -tags newest -vet=off "$@" ./test/clients
 "$GO" test -modfile=hack/newest.mod -tags newest -vet=off "$@" -run '^TestClusterClient' ./test/acl
 # For the packages with Kubernetes, go vet checks that they use nothing newer.
