@@ -16,7 +16,7 @@ export GORACE ?= atexit_sleep_ms=0
 # miniredis makes a new interpreter for each call of a script.
 test test-long test-versions test-servers sim mutants: export GOGC ?= 400
 
-TAGS := long,model,envtest,kind,kubelet,chaos,servers,kvrocks,compat,tutorial,container
+TAGS := long,model,envtest,kind,kubelet,chaos,soak,servers,kvrocks,compat,tutorial,container
 # `make test` runs the packages of the product, and `make test-long` all others.
 SUITES  = $(shell GOWORK=off $(GO) list ./test/... ./hack/... ./internal/testkit/...)
 PRODUCT = $(filter-out $(SUITES),$(shell GOWORK=off $(GO) list ./...))
@@ -31,6 +31,7 @@ test test-race: export GOEXPERIMENT ?= $(shell GOEXPERIMENT=nosizespecializedmal
 TESTFLAGS ?=
 SEEDS     ?= 1000
 PLANS     ?= 8
+MINUTES   ?= 5
 MORE      ?= 1
 BENCH     ?= .
 BENCHTIME ?= 1s
@@ -146,6 +147,10 @@ mutants: redis-server ## break the library in one place at a time, and check tha
 .PHONY: chaos
 chaos: redis-server c-compiler ## kill, freeze, throttle and disconnect real processes, with clocks that jump, also on Cluster and Sentinel (PLANS=8, or SEED=n); Linux
 	$(GO) test -tags chaos -race -vet=off ./test/chaos -count=1 -parallel 4 -timeout $(LONG) $(if $(SEED),-seed $(SEED) -v,-seeds $(PLANS)) $(TESTFLAGS)
+
+.PHONY: soak
+soak: redis-server ## three processes with elections, shards, jobs and locks, and a fault of Redis every minute (MINUTES=5); Linux
+	$(GO) test -tags chaos,soak -vet=off ./test/chaos -count=1 -timeout $$(($(MINUTES) + 10))m -v -run '^TestSoak' -minutes $(MINUTES) $(TESTFLAGS)
 
 .PHONY: test-servers
 test-servers: redis-server c-compiler ## leases and elections on Redis 8.8, Valkey 9.1 and Kvrocks; over TLS, on Cluster and Sentinel while they fail over, with unusual clients

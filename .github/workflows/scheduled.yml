@@ -28,6 +28,7 @@ jobs:
           - make model
           - make mutants
           - make chaos PLANS=200
+          - make soak MINUTES=60
           - make test-kind
           - make bench-peers-check
           - make release-check STRICT=1

@@ -61,10 +61,9 @@ func candidate(line string) int {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
+	defer c.reportUsage()()
 	c.say(event{What: begins})
-	nodes, closeAll := c.nodes()
-	defer closeAll()
-	if err := c.run(ctx, nodes); err != nil {
+	if err := c.run(ctx); err != nil {
 		return fail(err)
 	}
 	return 0
@@ -75,20 +74,25 @@ func fail(err error) int {
 	return 1
 }
 
-func (c *candidacy) run(ctx context.Context, nodes []redlock.Node) error {
+func (c *candidacy) run(ctx context.Context) error {
 	logger := funcr.New(func(_, line string) { fmt.Fprintln(os.Stderr, line) }, funcr.Options{LogTimestamp: true, Verbosity: 1})
-	manager, err := redlock.NewWithConfig(redlock.Config{Expiry: c.TTL, RestartGuard: c.Guard, Logger: logger}, nodes...)
+	if c.Kind == byEverything { // An hour of details would be too much.
+		logger = logger.V(1)
+	}
+	manager, closeAll, err := c.manager(logger)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = manager.Close() }()
+	defer closeAll()
 	switch c.Kind {
+	case byEverything:
+		return c.runEverything(ctx, manager, logger)
 	case byShards:
 		return c.runMember(ctx, manager, logger)
 	case byLeaderElector:
-		return c.runLeaderElectors(ctx, manager, len(nodes) > 1, logger)
+		return c.runLeaderElectors(ctx, manager, manager.Quorum() > 1, logger)
 	default:
-		return c.runElector(ctx, manager, len(nodes) > 1, logger)
+		return c.runElector(ctx, manager, manager.Quorum() > 1, logger)
 	}
 }
 

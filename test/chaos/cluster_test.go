@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/leftover"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
@@ -77,9 +78,10 @@ type server struct {
 
 // contender is a candidate as the test sees it, over all its lives.
 type contender struct {
-	number  int
-	proxies []*redistest.Proxy // by server
-	life    int
+	number   int
+	proxies  []*redistest.Proxy // by server
+	life     int
+	connects bool // see order
 	*process.Process
 	begun chan struct{} // closed when this life begins
 	log   *bytes.Buffer // of this life
@@ -163,6 +165,7 @@ func (c *cluster) start(cand *contender) {
 		Guard: c.nodes > 1 && !c.unguarded, // a single Redis keeps its data
 		Floor: c.floor,
 
+		Connects:  cand.number != 0,
 		Forgetful: c.forgetful,
 	}
 	switch d := c.replicas.(type) {
@@ -184,7 +187,7 @@ func (c *cluster) launch(cand *contender, o order) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	cand.begun, cand.log = make(chan struct{}), new(bytes.Buffer)
+	cand.begun, cand.log, cand.connects = make(chan struct{}), new(bytes.Buffer), o.Connects
 	cmd := process.Self(orderVariable + "=" + string(line))
 	cmd.Stdout, cmd.Stderr = c.history.reader(cand.number, o.Name, cand.begun), cand.log
 	if cand.Process, err = process.Start(cmd); err != nil {
@@ -258,9 +261,10 @@ func (c *cluster) awaitLeader() {
 }
 
 // awaitEnd stops the candidates one after the other, the leader first, so that every run ends with a handover, and with some looks
-// of a leader.
+// of a leader. First it checks what the faults have left behind.
 func (c *cluster) awaitEnd() {
 	c.t.Helper()
+	c.checkLeftovers(c.candidates, time.Now(), leftover.OneElection)
 	order, leader := slices.Clone(c.candidates), c.history.last()
 	order[0], order[leader] = order[leader], order[0]
 	for i, cand := range order {

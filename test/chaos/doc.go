@@ -8,6 +8,9 @@
 //
 // TestShards runs members of package shards, which join, leave, are killed and frozen, and checks what the package promises.
 //
+// Every test also checks that its faults leave no connections, files or goroutines behind. TestSoak does that once a minute, for processes
+// that are never restarted. It has the further build tag soak: make soak.
+//
 // The tests have the build tag chaos, and need Linux: make chaos. A seed determines the faults and their times, but not the order
 // in which processes run. So a seed that failed once may need a few runs to fail again.
 //

@@ -26,7 +26,8 @@ type history struct {
 	mu     sync.Mutex
 	events []told
 	shards shardRecord
-	leader int // the candidate that began to lead last
+	usages map[string]told // the latest of each life
+	leader int             // the candidate that began to lead last
 	faults []span
 	notes  []string
 	began  int64
@@ -45,11 +46,15 @@ type told struct {
 	number int    // of the candidate
 }
 
-func newHistory() *history { return &history{began: now()} }
+func newHistory() *history { return &history{began: now(), usages: make(map[string]told)} }
 
 func (h *history) add(e told) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if e.What == uses {
+		h.usages[e.by] = e
+		return
+	}
 	if e.What == works {
 		if t := h.shards.add(e); t != nil {
 			h.notes = append(h.notes, h.line(t.from, "%s works on shard %d, epoch %d", t.by, t.shard, t.epoch))

@@ -8,11 +8,14 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
+	"github.com/go-logr/logr"
 	"github.com/redis/go-redis/v9"
 	"golang.org/x/sys/unix"
 
+	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -29,10 +32,34 @@ type order struct {
 	Guard bool     // Config.RestartGuard
 	Floor floor
 
+	Connects bool // it uses package connect, and not its own clients
+
 	Cluster   bool   // Addrs are those of a Cluster
 	Primary   string // what Sentinels, at Addrs, call it
 	Shards    int    // there are, if the candidate is a member that shares them out
 	Forgetful bool   // a failover may lose the counter: then an epoch can come twice, and what is protected refuses it
+}
+
+// manager returns the Manager of the process, and a function that closes it and its clients.
+func (o *order) manager(logger logr.Logger) (_ *redlock.Manager, closeAll func(), _ error) {
+	config := redlock.Config{Expiry: o.TTL, RestartGuard: o.Guard, Logger: logger}
+	if !o.Connects {
+		nodes, closeNodes := o.nodes()
+		m, err := redlock.NewWithConfig(config, nodes...)
+		return m, func() { _ = m.Close(); closeNodes() }, err
+	}
+	address := strings.Join(o.Addrs, ",")
+	switch {
+	case o.Cluster:
+		address = "redis-cluster://" + address
+	case o.Primary != "":
+		address = "redis-sentinel://" + address + "?master_name=" + o.Primary
+	}
+	conn, err := connect.Open(connect.Config{Addresses: []string{address}, Manager: config})
+	if err != nil {
+		return nil, nil, err
+	}
+	return conn.Manager, func() { _ = conn.Close() }, nil
 }
 
 // nodes returns a client for each node, and closes them.
@@ -65,6 +92,7 @@ const (
 	byElector       kind = "election"
 	byLeaderElector kind = "LeaderElector" // client-go's own, over resourcelock
 	byShards        kind = "shards"        // for each shard that is assigned to it
+	byEverything    kind = "everything"    // elections, shards, jobs and locks side by side
 )
 
 // event is what a candidate tells, a line each.
@@ -74,6 +102,10 @@ type event struct {
 	Epoch        uint64
 	Call, Return int64  // in ns on a clock that all processes share: it happened in between
 	Fault        string // what must not be
+
+	Lease string `json:",omitzero"` // of held
+	Tick  int64  `json:",omitzero"` // of held, if the lease is that of a job
+	Usage usage  `json:",omitzero"` // of uses
 }
 
 type what string
@@ -83,6 +115,8 @@ const (
 	acquires what = "acquires" // the lease, with this epoch
 	leads    what = "leads"    // it has just looked
 	works    what = "works"    // on a shard, all the time from Call to Return
+	held     what = "held"     // a lease, for one whole term from Call to Return
+	uses     what = "uses"     // these resources; it was asked with SIGUSR1
 	wrong    what = "wrong"
 )
 

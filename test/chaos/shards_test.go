@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/leftover"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -51,6 +52,7 @@ func TestShards(t *testing.T) {
 		return numShards / len(g.living)
 	})
 	g.checkHandovers()
+	g.checkLeftovers(g.living, time.Now(), leftover.ManyLeases)
 	for _, m := range g.living {
 		g.finish(m)
 	}

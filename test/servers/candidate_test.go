@@ -55,6 +55,8 @@ type candidate struct {
 	slowToStop atomic.Bool          // its current work needs stopTime after its context has ended
 	stopping   atomic.Pointer[term] // that time
 
+	commandPid atomic.Int64 // of redlock run, while it runs
+
 	cancel context.CancelFunc
 	done   chan struct{}
 }

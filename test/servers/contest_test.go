@@ -4,12 +4,16 @@ package servers
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/ndyakov/go-redlock/connect"
+	"github.com/ndyakov/go-redlock/internal/testkit/leftover"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/terms"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -71,25 +75,57 @@ func (c *contest) join(name string) *candidate {
 	cand := &candidate{name: name, contest: c, log: new(logLines)}
 	config := c.config
 	config.Logger = cand.log.logger()
-	if c.route != nil {
-		cand.address = c.route(name)
-		cand.manager = open(c.t, cand.address, config)
-	} else {
-		cand.nodes = c.deployment(c.t)
-		cand.manager = manage(c.t, cand.nodes, config)
-	}
-	c.add(cand)
-	cand.start(c.t)
+	asProcess(c.t, fmt.Sprintf("%v: %s", c, name), func(process *leftover.Tenant) {
+		if c.route != nil {
+			cand.address = c.route(name)
+			cand.manager = openIn(c.t, process, cand.address, config)
+		} else {
+			cand.nodes = c.deployment(c.t)
+			for _, node := range cand.nodes {
+				process.Watch(node.(redis.UniversalClient))
+			}
+			cand.manager = manage(c.t, cand.nodes, config)
+		}
+		c.add(cand)
+		cand.start(c.t)
+	})
+	c.t.Cleanup(cand.checkCommand)
 	return cand
 }
 
-func open(t *testing.T, address string, config redlock.Config) *redlock.Manager {
+// asProcess calls start for a process with one election. Before the test stops that process, it checks what the faults have left in it.
+func asProcess(t *testing.T, name string, start func(*leftover.Tenant)) {
+	process := leftover.NewTenant()
+	process.Run(func() { start(process) })
+	t.Cleanup(func() {
+		bounds := leftover.OneElection
+		if hasOwnClients := !process.KeepsSockets; hasOwnClients && bounds.Excess(process.Usage()) != nil {
+			// Such a client keeps its idle connections, and leaves the socket of a failed login to the garbage collector.
+			bounds.Connections = leftover.ManyLeases.Connections
+			runtime.GC()
+		}
+		leftover.Check(t, name, time.Now(), bounds, process.Usage)
+	})
+}
+
+// open returns the Manager of a new process that uses package connect.
+func open(t *testing.T, address string, config redlock.Config) (m *redlock.Manager) {
+	t.Helper()
+	asProcess(t, "a Manager", func(process *leftover.Tenant) { m = openIn(t, process, address, config) })
+	return m
+}
+
+func openIn(t *testing.T, process *leftover.Tenant, address string, config redlock.Config) *redlock.Manager {
 	t.Helper()
 	conn, err := connect.Open(connect.Config{Addresses: []string{address}, Manager: config})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
+	process.KeepsSockets = true
+	for _, node := range conn.Nodes {
+		process.Watch(node.Client)
+	}
 	return conn.Manager
 }
 

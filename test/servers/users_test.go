@@ -16,6 +16,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/election"
+	"github.com/ndyakov/go-redlock/internal/testkit/leftover"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/shards"
 )
@@ -82,6 +83,13 @@ func (c *candidate) redisFlag() string {
 	return c.contest.sentinelURL
 }
 
+// checkCommand checks what the faults have left in the process of redlock run, if there is one.
+func (c *candidate) checkCommand() {
+	leftover.Check(c.contest.t, fmt.Sprintf("%v: %s", c.contest, c.name), time.Now(), leftover.OneElection, func() leftover.Usage {
+		return leftover.OfProcess(int(c.commandPid.Load()))
+	})
+}
+
 // runCommand is redlock run. It leads for as long as the process of its command exists.
 func (c *candidate) runCommand(ctx context.Context) error {
 	x := c.contest
@@ -111,6 +119,8 @@ func (c *candidate) runCommand(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	c.commandPid.Store(int64(p.Pid()))
+	defer c.commandPid.Store(0)
 	select {
 	case <-p.Exited():
 		return fmt.Errorf("%v: %s", p.Err(), c.log)
