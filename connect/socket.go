@@ -163,23 +163,27 @@ func (s *socket) fail(err error) {
 	}
 }
 
-func (s *socket) hasFailed() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.failure != nil
-}
-
 func (s *socket) Close() error {
 	s.idle.Stop()
 	return s.Conn.Close()
 }
 
-// SetWriteDeadline succeeds after a failure, so that go-redis goes on to Write and learns the cause.
-func (s *socket) SetWriteDeadline(deadline time.Time) error {
-	if err := s.Conn.SetWriteDeadline(deadline); err != nil && !s.hasFailed() {
-		return err
+func (s *socket) SetReadDeadline(t time.Time) error { return s.unlessFailed(s.Conn.SetReadDeadline(t)) }
+func (s *socket) SetWriteDeadline(t time.Time) error {
+	return s.unlessFailed(s.Conn.SetWriteDeadline(t))
+}
+
+// unlessFailed drops the error of a deadline after a failure, so that go-redis goes on to Write and learns the cause.
+func (s *socket) unlessFailed(err error) error {
+	if err == nil {
+		return nil
 	}
-	return nil
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.failure != nil {
+		return nil
+	}
+	return err
 }
 
 // SyscallConn lets the pool of go-redis drop an idle connection that either side has closed.
