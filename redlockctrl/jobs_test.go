@@ -125,7 +125,11 @@ func checkLeaderInALongRunIsReplaced(t *testing.T, c Config, fault apiFault) {
 	case <-time.After(time.Minute):
 	}
 	t.Logf("replaced after %v", time.Since(began))
-	if after := time.Since(began); after > 20*time.Second {
+	limit := 20 * time.Second
+	if fault != apiWorks {
+		limit += 5 * time.Second // After a cut-off, the next leader waits for the margin.
+	}
+	if after := time.Since(began); after > limit {
 		t.Errorf("the leader is replaced after %v", after)
 	}
 	time.Sleep(time.Second)

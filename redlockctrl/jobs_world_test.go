@@ -2,11 +2,8 @@ package redlockctrl
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"net/http"
-	"net/http/httptest"
-	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -15,10 +12,8 @@ import (
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
+	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
-	coordinationv1 "k8s.io/api/coordination/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
 	"github.com/ndyakov/go-redlock/connect"
@@ -72,10 +67,11 @@ const (
 
 type jobPod struct {
 	Manager
-	jobs  *cronjob.Scheduler
-	api   *leaseserver.Client
-	fault atomic.Int32
-	stop  func() // It returns when Start has.
+	jobs   *cronjob.Scheduler
+	api    *leaseserver.Client
+	logger logr.Logger
+	fault  atomic.Int32
+	stop   func() // It returns when Start has.
 
 	running sync.WaitGroup
 	result  error // It is set when running is done.
@@ -84,7 +80,7 @@ type jobPod struct {
 // start starts a Pod, and returns a second later.
 func (w *jobWorld) start(c Config, changes ...func(*jobPod)) *jobPod {
 	w.t.Helper()
-	p := &jobPod{api: &leaseserver.Client{Server: w.api}}
+	p := &jobPod{api: &leaseserver.Client{Server: w.api}, logger: options().Logger}
 	for _, change := range changes {
 		change(p)
 	}
@@ -95,7 +91,7 @@ func (w *jobWorld) start(c Config, changes ...func(*jobPod)) *jobPod {
 	p.Redis, c.Redis.Addresses = &connect.Connection{Manager: leases}, []string{"in memory"}
 	cluster := &rest.Config{Host: "http://api.invalid", Transport: p, ContentConfig: rest.ContentConfig{ContentType: "application/json"}}
 	o := options()
-	o.LeaderElectionReleaseOnCancel = true
+	o.LeaderElectionReleaseOnCancel, o.Logger = true, p.logger
 	if err := p.build(c, cluster, o); err != nil {
 		w.t.Fatal(err)
 	}
@@ -135,34 +131,5 @@ func (p *jobPod) RoundTrip(r *http.Request) (*http.Response, error) {
 		<-r.Context().Done()
 		return nil, r.Context().Err()
 	}
-	answer := httptest.NewRecorder()
-	if !strings.Contains(r.URL.Path, "/leases") {
-		return answer.Result(), nil
-	}
-	answer.Header().Set("Content-Type", "application/json")
-	lease, err := p.serveLease(r)
-	if status := new(apierrors.StatusError); errors.As(err, &status) {
-		answer.WriteHeader(int(status.Status().Code))
-		return answer.Result(), nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	err = json.NewEncoder(answer).Encode(lease)
-	return answer.Result(), err
-}
-
-func (p *jobPod) serveLease(r *http.Request) (*coordinationv1.Lease, error) {
-	leases, dryRun := p.api.Leases("ns"), r.URL.Query()["dryRun"]
-	if r.Method == http.MethodGet {
-		return leases.Get(r.Context(), path.Base(r.URL.Path), metav1.GetOptions{})
-	}
-	lease := new(coordinationv1.Lease)
-	if err := json.NewDecoder(r.Body).Decode(lease); err != nil {
-		return nil, err
-	}
-	if r.Method == http.MethodPost {
-		return leases.Create(r.Context(), lease, metav1.CreateOptions{DryRun: dryRun})
-	}
-	return leases.Update(r.Context(), lease, metav1.UpdateOptions{DryRun: dryRun})
+	return p.api.RoundTrip(r)
 }

@@ -234,6 +234,7 @@ func (m *Manager) lockConfig(c Config, o manager.Options, logger logr.Logger) ku
 			HealthCheck: c.HealthCheck, FailureThreshold: c.FailureThreshold, StopTimeout: c.StopTimeout,
 		},
 		LeaseDuration: *o.LeaseDuration, MaxAPIOutage: c.MaxAPIOutage, FastHandover: true, EventRecorder: m.events,
+		Driver: kubelock.WrappedManager,
 	}
 	switch {
 	case !c.AndLease:

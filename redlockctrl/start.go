@@ -22,7 +22,9 @@ const lossGrace = 250 * time.Millisecond
 //
 // When ctx ends, controller-runtime waits for the Runnables for up to GracefulShutdownTimeout, 30s by default. With
 // LeaderElectionReleaseOnCancel it then releases the lease, even if a Runnable still runs. A leader that steps down stops in the same
-// way, but releases the lease with or without that option, and Start returns [election.ErrSteppedDown].
+// way, but releases the lease with or without that option, and Start returns [election.ErrSteppedDown]. The release is the last step of
+// Start. A leader that steps down because it has lost the API server releases nothing: the next leader waits for LeaseDuration minus
+// RenewDeadline after Start has returned.
 //
 // After a loss of the lease, Start waits only 250ms for the Runnables, and returns [election.ErrLost]. If a Runnable still runs then,
 // the lease is not released, and the next leader waits until it has expired. Keep GracefulShutdownTimeout above those 250ms, or
@@ -31,21 +33,30 @@ func (m *Manager) Start(ctx context.Context) error {
 	if m.hasStarted.Swap(true) {
 		return errors.New("redlockctrl: manager already started")
 	}
+	finishLabel := func() {}
 	if m.label != nil {
-		finish := m.label.run(ctx)
-		defer finish()
+		finishLabel = m.label.run(ctx)
 	}
 	if m.Redis == nil {
+		defer finishLabel()
 		return m.Manager.Start(ctx)
 	}
+	lock := (*kubelock.Lock)(m.Lock)
 	background, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	var group sync.WaitGroup
-	defer group.Wait()
-	defer m.Redis.Close() // Closing also keeps a manager that is still stopping from releasing the lease while its work runs.
-	defer cancel()
-	group.Go(func() { m.ready.run(background) })
-	group.Go(func() { m.events.run(background) })
-	group.Go(func() { (*kubelock.Lock)(m.Lock).EndCrashedTerm(background) })
+	var events, probes sync.WaitGroup
+	events.Go(func() { m.events.run(background) })
+	probes.Go(func() { m.ready.run(background) })
+	probes.Go(func() { lock.EndCrashedTerm(background) })
+	defer func() {
+		cancel()
+		finishLabel()
+		events.Wait()
+		lock.RecordReturn() // This may release the lease, so it follows every wait for the API server.
+		lock.CleanUp(func() {
+			_ = m.Redis.Close()
+			probes.Wait()
+		})
+	}()
 	for _, c := range m.collectors {
 		if err := metrics.Registry.Register(c); err != nil { // Another candidate in this process may have registered the same metrics.
 			m.GetLogger().Error(err, "The metrics of the election are not served")

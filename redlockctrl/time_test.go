@@ -18,18 +18,6 @@ import (
 
 func (p *jobPod) leads() bool { return p.Lock.Epoch() != 0 }
 
-func TestLeaderOnRedisThatAloneLosesTheAPIServerIsReplacedInTwentySeconds(t *testing.T) {
-	for _, fault := range []apiFault{apiRefuses, apiHangs} {
-		synctest.Test(t, func(t *testing.T) {
-			w := newJobWorld(t, time.Hour)
-			leader, follower := w.start(Config{Durable: true}), w.start(Config{Durable: true})
-			receive(t, leader.Elected())
-			leader.fault.Store(fault)
-			wait.Within(t, 20*time.Second, "the follower leads", follower.leads)
-		})
-	}
-}
-
 func TestFrozenAPIServerDelaysTheStopNoLongerThanWithALease(t *testing.T) {
 	for _, frozenFor := range []time.Duration{0, 3 * time.Second, 12 * time.Second, time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
@@ -68,4 +56,25 @@ func TestStartReturnsAQuarterSecondAfterALossWhileWorkRuns(t *testing.T) {
 			t.Errorf("Start returns %v after %v", p.result, took)
 		}
 	})
+}
+
+// A shorter trial would replace a leader that is cut off sooner, but would cost terms here: the follower counts the first seconds against
+// the leader, and may see the end of the outage first.
+func TestOutageThatReachesTheLeaderFirstCostsNoTerm(t *testing.T) {
+	for outage := 20 * time.Second; outage < 25*time.Second; outage += time.Second {
+		synctest.Test(t, func(t *testing.T) {
+			w := newJobWorld(t, time.Hour)
+			leader, follower := w.start(Config{OrLease: true}), w.start(Config{OrLease: true})
+			time.Sleep(5 * time.Second)
+			leader.fault.Store(apiHangs)
+			time.Sleep(6 * time.Second)
+			follower.fault.Store(apiHangs)
+			time.Sleep(outage)
+			leader.fault.Store(apiWorks)
+			follower.fault.Store(apiWorks)
+			if time.Sleep(30 * time.Second); !leader.leads() {
+				t.Errorf("an outage of %v has ended the term", outage)
+			}
+		})
+	}
 }

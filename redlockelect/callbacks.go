@@ -15,12 +15,13 @@ type callbacks struct {
 	lock       *kubelock.Lock
 	lastLeader atomic.Pointer[string]
 
-	work    chan kubelock.Work // work tells how OnStartedLeading has returned.
-	stopped chan struct{}      // stopped is closed when OnStoppedLeading has returned.
+	startedHasReturned chan struct{}
+	// finished counts the callbacks that have returned after the end of the term.
+	finished atomic.Int32
 }
 
 func newCallbacks(user leaderelection.LeaderCallbacks, lock *kubelock.Lock) *callbacks {
-	return &callbacks{user: user, lock: lock, work: make(chan kubelock.Work, 1), stopped: make(chan struct{})}
+	return &callbacks{user: user, lock: lock, startedHasReturned: make(chan struct{})}
 }
 
 // onNewLeader gets leaders from the lock and from the elector, and reports each change once.
@@ -34,20 +35,23 @@ func (c *callbacks) onNewLeader(identity string) {
 	}
 }
 
-// onStartedLeading tells the lock what is known of the work. It has stopped when both callbacks have returned.
 func (c *callbacks) onStartedLeading(ctx context.Context) {
 	c.user.OnStartedLeading(ctx)
-	if ctx.Err() == nil { // The callback has left its work to other goroutines.
-		c.work <- kubelock.WorkIsHidden
-		return
+	if ctx.Err() != nil { // A callback that returns earlier has left its work to other goroutines.
+		c.finish()
 	}
-	c.work <- kubelock.WorkHasReturned
-	<-c.stopped
-	c.lock.RecordWorkStopped()
+	close(c.startedHasReturned)
 }
 
 func (c *callbacks) onStoppedLeading() {
-	defer close(c.stopped)
-	c.lock.PrepareExit(c.work)
+	c.lock.PrepareExit(c.startedHasReturned)
 	c.user.OnStoppedLeading()
+	c.finish()
+}
+
+// finish tells the lock when both callbacks have returned.
+func (c *callbacks) finish() {
+	if c.finished.Add(1) == 2 {
+		c.lock.RecordReturn()
+	}
 }

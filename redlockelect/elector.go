@@ -58,14 +58,9 @@ func (e *Elector) BindFlags(flags *flag.FlagSet) {
 // In the context of OnStartedLeading, election.EpochFrom returns the epoch. That context ends as soon as the lease is lost, and
 // OnStoppedLeading follows at once. A restore of etcd ends the call in followers too, because their caches are wrong.
 //
-// A leader also steps down, whatever ReleaseOnCancel says. The context then ends, and the next leader waits for the work. Let
-// OnStartedLeading return only when the work has stopped. The margin below is LeaseDuration minus RenewDeadline, which is the time that
-// client-go gives the work of a leader that cannot renew.
-//   - If the leader alone has lost the API server, OnStoppedLeading follows at once. The next leader begins when both callbacks have
-//     returned, or after the margin.
-//   - At "redlock step-down", OnStoppedLeading waits for OnStartedLeading to return, for the margin at most. The lease is released
-//     in between. If OnStartedLeading has returned before its context ended, the next leader begins after the margin. If it is still
-//     running, the next leader begins when it returns, or when the lease expires.
+// A leader also steps down, whatever ReleaseOnCancel says. The context then ends, and the lease is released when both callbacks have
+// returned. If the program exits in OnStoppedLeading, or if the leader alone has lost the API server, the next leader waits for
+// LeaseDuration minus RenewDeadline instead. See https://github.com/ndyakov/go-redlock/blob/main/docs/client-go.md#stopping.
 //
 // Unlike client-go, a process does not take a Lease just because that names its identity, which another process may still use. It
 // takes the Lease at once if the holder was an earlier call of this Elector, or an earlier process of this container. Until it leads

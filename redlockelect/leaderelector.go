@@ -88,7 +88,7 @@ func (le *LeaderElector) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer e.redis.leave()
+	defer r.lock.CleanUp(e.redis.leave)
 	le.latest.Store(r)
 	le.watch(r.stock)
 	r.elect(ctx)

@@ -41,8 +41,10 @@ func (e *Elector) changeMemory(lease leaseID, change func(*memory)) {
 	e.memories[lease] = m
 }
 
-func (e *Elector) rememberTerm(r *run) {
-	e.changeMemory(r.lease, func(m *memory) { m.lastTerm = r.lock.LastTerm() })
+func (e *Elector) rememberTerm(r *run) kubelock.LastTerm {
+	last := r.lock.LastTerm()
+	e.changeMemory(r.lease, func(m *memory) { m.lastTerm = last })
+	return last
 }
 
 // registerMetrics puts the metrics of r in the place of those of the run before, until ctx ends. A loss ends the run, so it could never

@@ -68,7 +68,7 @@ func (r *run) makeLock(lease *rl.LeaseLock, config leaderelection.LeaderElection
 		},
 		LeaseDuration: config.LeaseDuration,
 		PollPeriod:    time.Duration(meanJitter * float64(config.RetryPeriod)),
-		Work:          kubelock.WorkRunsInCallback,
+		Driver:        kubelock.WrappedElector,
 		MaxAPIOutage:  r.settings.maxAPIOutage.Value,
 		OrLease:       &kubelock.Lease{Client: api.leases, Labels: lease.Labels},
 		APIServer:     api.election,
@@ -81,8 +81,9 @@ func (r *run) makeLock(lease *rl.LeaseLock, config leaderelection.LeaderElection
 
 func (r *run) makeElector(config leaderelection.LeaderElectionConfig) (err error) {
 	user, onStopped := config.Callbacks, config.Callbacks.OnStoppedLeading
+	var remembered kubelock.LastTerm
 	user.OnStoppedLeading = func() {
-		r.elector.rememberTerm(r) // The program may begin its next campaign in the callback.
+		remembered = r.elector.rememberTerm(r) // The program may begin its next campaign in the callback.
 		onStopped()
 	}
 	c := newCallbacks(user, r.lock)
@@ -94,7 +95,12 @@ func (r *run) makeElector(config leaderelection.LeaderElectionConfig) (err error
 		}
 		c.onStartedLeading(ctx)
 	}
-	config.Callbacks.OnStoppedLeading = c.onStoppedLeading
+	config.Callbacks.OnStoppedLeading = func() {
+		c.onStoppedLeading()
+		if r.elector.recall(r.lease).lastTerm == remembered { // A release after the callback shortens the pause.
+			r.elector.rememberTerm(r)
+		}
+	}
 	r.callbacks = c
 	r.stock, err = leaderelection.NewLeaderElector(config)
 	return err

@@ -43,6 +43,8 @@ var (
 	openShift = durations{137 * time.Second, 107 * time.Second, 26 * time.Second}
 )
 
+func (d durations) margin() time.Duration { return d.lease - d.renew }
+
 // world is an API server and a Redis in virtual time.
 type world struct {
 	t *testing.T

@@ -45,8 +45,8 @@ type Config struct {
 	// WaitingForLeader. Defaults to none.
 	EventRecorder rl.EventRecorder
 
-	// Logger receives changes of terms (level 0) and details (level 1), with the keys "lease" and "identity". Defaults to no
-	// logs.
+	// Logger receives changes of terms (level 0) and details (level 1), with the keys "lease" and "identity". Without it, only
+	// warnings are logged, through package slog, such as that of a Redis without persistence.
 	Logger logr.Logger
 
 	// QuorumFencing gives terms an epoch with a Redlock Manager, where a majority of the nodes then agrees on each epoch. That may

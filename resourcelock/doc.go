@@ -30,13 +30,6 @@
 // The context ends as soon as the lease is lost, before anybody else can lead. client-go alone would continue: it gives up one
 // RenewDeadline after its first failed renewal, which is up to 12s after the last successful one with the usual durations.
 //
-// The lock does not release a lost lease while the work may still run. So the next leader waits until the TTL has ended, even if Redis
-// has only lost its data. To shorten that wait, let RunOrDie return instead of exiting, wait for the work, and then call cancel. That
-// call tells the lock that the work has ended. It also hands over after a step-down. A program that exits instead is followed after
-// LeaseDuration minus RenewDeadline with ReleaseOnCancel, and after the TTL without it. With OrLease, the work of a leader that has lost
-// the API server always gets that shorter time, as with a Lease. The time is a second at least. Followers poll a Kubernetes Lease, so
-// with OrLease or AndLease they begin up to 3s later with FastHandover and the usual durations, and up to 10s later without it.
-//
 // Leave the option Recovery off, which client-go has from v0.38. It lets an elector resume its term after the event "stopped leading",
 // without a callback. This lock ends the term at that event and refuses to resume it, so that work never goes on under another epoch.
 // Run then returns. With Recovery, client-go also records that event before it releases the lease. So ReleaseOnCancel has no effect, and
@@ -56,6 +49,19 @@
 //	err = mgr.Add(lock)
 //
 // [Lock.Collector] has the metrics, [Lock.Probe] is for a readiness check, and [Lock.Check] is for a liveness check.
+//
+// # The end of a term
+//
+// The margin is the time that client-go gives a leader to exit: LeaseDuration minus RenewDeadline, and here a second at least.
+//
+//   - If a leader steps down because it has lost the API server, the next leader waits for the margin. It counts from the call of
+//     OnStoppedLeading, or from the return of a manager's Start.
+//   - At any other step-down, a manager releases the lease just before Start returns. Under client-go's elector, the next leader waits
+//     for the margin with ReleaseOnCancel, and for the TTL without it.
+//   - After a loss, the next leader waits for the TTL, unless a manager has stopped its Runnables.
+//
+// The CancelFunc of [Lock.Context] ends these waits, so call it only when the work has stopped. Followers poll a Kubernetes Lease, so
+// with OrLease or AndLease they begin up to 3s later with FastHandover and the usual durations, and up to 10s later without it.
 //
 // # With a Kubernetes Lease
 //

@@ -160,15 +160,6 @@ var mutants = append([]mutant{
 	{"a lost lease is released under running work", "redlock.TestLostLeaseIsReleasedByUnlockOrAtTheEndOfItsTTL", "redlock/term.go", []string{
 		"		if !delayed {\n",
 		"		if true {\n"}},
-	{"a step-down releases the lease under running work", "redlockelect.TestNextLeaderNeverBeginsUnderRunningWork", "internal/kube/kubelock/release.go", []string{
-		"if isDue && l.wouldCancel(cause) {",
-		"if false {"}},
-	{"a leader that is cut off releases before OnStoppedLeading", "redlockelect.TestNextLeaderNeverBeginsUnderRunningWork", "internal/kube/kubelock/ending.go", []string{
-		"case why == cutOff:",
-		"case why == cutOff && work != WorkHasReturned:"}},
-	{"an elector that has given up releases the lease", "resourcelock.TestElectorThatGivesUpLeavesTheLeaseToExpire", "internal/kube/kubelock/release.go", []string{
-		"case t.hasGivenUp():",
-		"case false:"}},
 	{"a former holder ends a later delay", "redlock.TestLateUnlockDoesNotEndTheDelayOfTheNextHolder", "redlock/delay.go", []string{
 		"if !valid || len",
 		"if _ = valid; len"}},
@@ -337,4 +328,4 @@ var mutants = append([]mutant{
 	{"a proposed fence counts as agreed although a node knows a higher one", "redlock.TestTokenOfTheSecondRoundReplacesTheFirst", "redlock/agree.go", []string{
 		"	agreed := t.fence == a.floor\n",
 		"	agreed := true\n"}},
-}, slices.Concat(orLeaseMutants, crashMutants, apiServerMutants, fencedMutants, watchdogMutants, leftoverMutants)...)
+}, slices.Concat(orLeaseMutants, crashMutants, apiServerMutants, fencedMutants, watchdogMutants, leftoverMutants, endingMutants)...)

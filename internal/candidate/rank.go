@@ -2,6 +2,7 @@ package candidate
 
 import (
 	"context"
+	"errors"
 	"math"
 	"time"
 
@@ -41,6 +42,11 @@ func (c *Candidate) StartChecks(ctx context.Context) (stop func()) {
 		stopHealth()
 		stopAbility()
 	}
+}
+
+// FailingChecks returns the errors of HealthCheck and CanWork, if they have reached their threshold.
+func (c *Candidate) FailingChecks() error {
+	return errors.Join(context.Cause(c.Health.Unhealthy()), context.Cause(c.ability.Unhealthy()))
 }
 
 // yieldTime returns for how long a free lease is left to this number of better ranks. If the best candidate has died, the second

@@ -101,6 +101,9 @@ func (m *Monitor) recordResult(t trip, err error) {
 	})
 }
 
+// ErrServerLost is wrapped by the error of Check if the server has answered before.
+var ErrServerLost = errors.New("asking the API server")
+
 // Check returns an error while this process cannot use the API server.
 func (m *Monitor) Check(ctx context.Context) error {
 	before := m.view()
@@ -114,7 +117,10 @@ func (m *Monitor) Check(ctx context.Context) error {
 	if !isStale && !v.hasOutage(Read, time.Now()) {
 		return nil
 	}
-	return fmt.Errorf("asking the API server: %w", v.cause(Read))
+	if !v.hasAnswered {
+		return fmt.Errorf("asking the API server: %w", v.cause(Read))
+	}
+	return fmt.Errorf("%w: %w", ErrServerLost, v.cause(Read))
 }
 
 // awaitResult waits for the next answer or failure. It gives up shortly before ctx ends, because the caller's own timeout

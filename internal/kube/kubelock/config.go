@@ -24,8 +24,8 @@ type Config struct {
 	MaxAPIOutage      time.Duration
 	FastHandover      bool
 
-	// Work is WorkRuns, or WorkRunsInCallback for an owner that calls PrepareExit.
-	Work Work
+	// Driver says what the owner of the Lock reports at the end of a term.
+	Driver Driver
 
 	// PollPeriod is the time between a follower's reads of the Kubernetes Lease. It defaults to the RetryPeriod.
 	PollPeriod time.Duration
@@ -69,8 +69,9 @@ func newLock(cfg Config) (*Lock, error) {
 	if err := cfg.checkDurations(); err != nil {
 		return nil, err
 	}
+	c.WarnThroughSlog(lease)
 	cfg.Identity = c.Identity
-	l := &Lock{cfg: cfg, candidate: c, contexts: make(map[*workContext]struct{}), work: cfg.Work, last: cfg.LastTerm}
+	l := &Lock{cfg: cfg, candidate: c, contexts: make(map[*workContext]struct{}), driver: cfg.Driver, last: cfg.LastTerm}
 	l.metrics = leadermetrics.AttachAfter(c, cfg.LastMetrics)
 	l.cfg.LastMetrics = nil // Otherwise each Lock of a loop would keep all earlier ones in memory.
 	l.store, err = newStore(l)

@@ -42,9 +42,11 @@ func (l *Lock) Start(ctx context.Context) error {
 func (l *Lock) recordManager() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.work = WorkRunsInManager
+	if l.driver == PlainElector {
+		l.driver = plainManager
+	}
 	if l.term != nil {
-		l.term.work = l.work
+		l.term.end.driver = l.driver
 	}
 }
 

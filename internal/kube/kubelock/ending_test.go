@@ -6,24 +6,35 @@ import (
 )
 
 func TestWhenTheLeaseIsReleased(t *testing.T) {
-	works := [...]Work{WorkRuns, WorkRunsInCallback, WorkRunsInManager, WorkIsHidden, WorkHasReturned, WorkHasStopped}
-	for _, row := range []struct {
-		name string
-		why  cause
-		want [len(works)]releaseTime
-	}{
-		{"not ending", notEnding, [...]releaseTime{whenStopped, whenStopped, whenStopped, whenStopped, whenStopped, whenStopped}},
-		{"resigned", resigned, [...]releaseTime{atOnce, atOnce, atOnce, atOnce, atOnce, atOnce}},
-		{"left", left, [...]releaseTime{never, never, never, never, never, never}},
-		{"gave up", gaveUp, [...]releaseTime{never, never, never, never, never, never}},
-		{"lost", lost, [...]releaseTime{whenStopped, whenStopped, whenStopped, whenStopped, whenStopped, atOnce}},
-		{"asked", asked, [...]releaseTime{whenStopped, whenStopped, whenStopped, afterMargin, atOnce, atOnce}},
-		{"cut off", cutOff, [...]releaseTime{afterMargin, afterMargin, whenStopped, afterMargin, afterMargin, atOnce}},
+	type byStage [workStopped + 1]releaseTime
+	for known, want := range map[ending]byStage{
+		{why: resigned}:                         {atOnce, atOnce, atOnce, atOnce},
+		{why: resigned, driver: WrappedManager}: {notYet, notYet, atOnce, atOnce},
+		{why: left}:                             {never, never, never, never},
+		{why: gaveUp}:                           {never, never, never, never},
+		{why: gaveUp, isLost: true}:             {notYet, notYet, atOnce, atOnce},
+		{why: asked}:                            {notYet, afterMargin, atOnce, atOnce},
+		{why: asked, isLost: true}:              {notYet, notYet, atOnce, atOnce},
+		{why: asked, driver: plainManager}:      {notYet, notYet, atOnce, atOnce},
+		{why: cutOff}:                           {afterMargin, afterMargin, afterMargin, atOnce},
+		{why: cutOff, isLost: true}:             {afterMargin, afterMargin, afterMargin, atOnce},
+		{why: cutOff, driver: plainManager}:     {notYet, notYet, afterMargin, atOnce},
+		{why: cutOff, hasHadMargin: true}:       {atOnce, atOnce, atOnce, atOnce},
 	} {
-		for column, work := range works {
-			if got := whenToRelease(row.why, work); got != row.want[column] {
-				t.Errorf("%s, column %d: the releaseTime is %d, want %d", row.name, column, got, row.want[column])
+		for s := range want {
+			known.stage = stage(s)
+			if got := known.whenToRelease(); got != want[s] {
+				t.Errorf("%+v: the releaseTime is %d, want %d", known, got, want[s])
 			}
+		}
+	}
+}
+
+func TestManagerThatGivesUpKeepsTheLockDelayForItsRunnables(t *testing.T) {
+	for _, driver := range []Driver{plainManager, WrappedManager} {
+		known := ending{driver: driver, isLost: true}.afterElectorEnd(electorEnd{hasGivenUp: true}).reaching(returned)
+		if got := known.whenToRelease(); got != notYet {
+			t.Errorf("%+v: the releaseTime is %d", known, got)
 		}
 	}
 }

@@ -250,32 +250,16 @@ func (s *leaseStore) releaseLease(ctx context.Context, holding *kubelease.Holdin
 	return nil
 }
 
-// releaseBoth releases a term. The release in Redis wakes the followers, so the Lease goes first, unless the API server is failing or
-// very slow.
+// releaseBoth releases a term. Redis comes last: its release wakes the followers, so no wait for the API server may follow it.
 func (s *leaseStore) releaseBoth(ctx context.Context, holding *kubelease.Holding, claim kubelease.Claim, isAPIFailing bool,
 	releaseRedis func(isLeaseReleased bool) error) (leaseErr, redisErr error) {
-	patience, headStart := callTimeout(claim.LeaseDuration), s.cfg.RetryPeriod
-	if isAPIFailing {
-		headStart = s.cfg.RetryPeriod / 10
-	}
+	patience := callTimeout(claim.LeaseDuration)
 	// A server that answers may store a late renewal, which the release must undo.
 	if isAPIFailing && !s.client.Election.HasAnsweredWithin(2*s.cfg.RetryPeriod) {
-		patience = s.cfg.RetryPeriod
+		patience = s.cfg.RetryPeriod / 10
 	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		leaseErr = s.releaseLease(ctx, holding, claim, patience)
-	}()
-	select {
-	case <-done:
-		redisErr = releaseRedis(leaseErr == nil)
-	case <-time.After(headStart):
-		redisErr = releaseRedis(false)
-	}
-	<-done
-	if leaseErr != nil {
+	if leaseErr = s.releaseLease(ctx, holding, claim, patience); leaseErr != nil {
 		s.info("The Kubernetes Lease is left to expire", "reason", leaseErr.Error())
 	}
-	return leaseErr, redisErr
+	return leaseErr, releaseRedis(leaseErr == nil)
 }

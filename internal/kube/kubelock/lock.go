@@ -35,13 +35,16 @@ type Lock struct {
 	// stopped is the last term in which the elector has stopped leading. forgetLastTerm clears it.
 	stopped atomic.Pointer[term]
 
+	// logged shows the leader that the log has named last.
+	logged atomic.Pointer[observation]
+
 	mu         sync.Mutex
 	term       *term                     // A lost term stays here until the elector has stopped leading.
 	contexts   map[*workContext]struct{} // A context leaves the set when it ends.
-	work       Work                      // Each term begins with this knowledge of its work.
-	hasLed     bool                      // The elector has led at least once.
-	electorTTL time.Duration             // The last attempt to acquire the lease has asked for this TTL.
-	holderTTL  time.Duration             // The last observed holder renews with this TTL.
+	driver     Driver
+	hasLed     bool          // The elector has led at least once.
+	electorTTL time.Duration // The last attempt to acquire the lease has asked for this TTL.
+	holderTTL  time.Duration // The last observed holder renews with this TTL.
 
 	// reported is the result of the last Get, and reportedTo is the Done channel of that call's context. The channel identifies the
 	// elector, which uses one context until it leads.

@@ -3,6 +3,7 @@ package kubelock
 import (
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kube/kubelease"
 )
 
@@ -36,13 +37,15 @@ func (l *Lock) info(message string, values ...any) {
 	if !l.candidate.Logger.Enabled() {
 		return
 	}
-	logged := make(chan struct{})
-	go func() {
-		defer close(logged)
-		l.candidate.Logger.Info(message, values...)
-	}()
-	select {
-	case <-logged:
-	case <-time.After(maxLogDelay):
+	waitAtMost(maxLogDelay, func() { l.candidate.Logger.Info(message, values...) })
+}
+
+// logLeader logs each term of another candidate once.
+func (l *Lock) logLeader(o *observation) {
+	if !o.heldByOther() || o.holder.HolderIdentity == candidate.UnknownHolder || l.candidate.IsOwn(o.holder) {
+		return
+	}
+	if last := l.logged.Swap(o); !o.sameTerm(last) {
+		l.info("Following the leader", "leader", o.record.HolderIdentity)
 	}
 }

@@ -155,7 +155,7 @@ func TestOutageOfRedisIsLoggedOnceAMinute(t *testing.T) {
 		time.Sleep(leaseDuration)
 		for p, want := range map[*pod][]string{
 			a: {"Acquired", "Redis cannot be used; the leader stays", "still cannot", "still cannot", "can be used again"},
-			b: {"Redis cannot be used", "still cannot", "still cannot", "can be used again"},
+			b: {"Following the leader", "Redis cannot be used", "still cannot", "still cannot", "can be used again"},
 		} {
 			if got := p.linesWith(""); !slices.EqualFunc(got, want, strings.Contains) {
 				t.Errorf("the log of %s has %q", p.name, got)

@@ -149,20 +149,24 @@ func (t *orLeaseTerm) Supersede(_ context.Context, epoch uint64) error {
 	return nil
 }
 
+// maxCopyReleaseTime bounds the wait for Redis once the Lease is released. With the usual RetryPeriod, a follower that still sees the copy
+// waits a little longer than that, so the process can exit first.
+const maxCopyReleaseTime = 150 * time.Millisecond
+
 // Release ends the term, and then releases both stores. One is enough for the followers.
 func (t *orLeaseTerm) Release(ctx context.Context, reason redlock.EndReason, ending wire.Ending) error {
 	t.mu.Lock()
 	t.checkValidity()
 	t.life.end(redlock.ErrNotHeld)
-	claim, isAPIFailing, wasReleased := t.lease.claim, t.lease.renewal.err != nil, t.isReleased
+	claim, isAPIFailing, wasReleased := t.lease.claim, !t.lease.isRenewed(), t.isReleased
 	t.isReleased = true
 	t.mu.Unlock()
 	if wasReleased {
 		return redlock.ErrNotHeld
 	}
 	leaseErr, redisErr := t.store.releaseBoth(ctx, t.holding, claim, isAPIFailing, func(isLeaseReleased bool) error {
-		if isLeaseReleased { // A slow Redis must not delay the end of the process.
-			return t.releaseCopy(ctx, t.store.cfg.RetryPeriod/2, reason, ending)
+		if isLeaseReleased {
+			return t.releaseCopy(ctx, min(t.store.cfg.RetryPeriod/2, maxCopyReleaseTime), reason, ending)
 		}
 		return t.releaseCopy(ctx, claim.LeaseDuration, reason, ending)
 	})
@@ -195,16 +199,16 @@ func (t *orLeaseTerm) releaseCopy(ctx context.Context, timeout time.Duration, re
 	}
 }
 
-// abandon ends the renewals of a term that is not released. If it may write, it removes the mark. So nobody has to wait for
+// abandon ends the renewals of a term that is not released, and removes its mark. So nobody has to wait for
 // MaxAPIOutage, also if Redis goes away now.
-func (t *orLeaseTerm) abandon(mayWrite bool) {
+func (t *orLeaseTerm) abandon() {
 	t.renewers.stop()
 	t.mu.Lock()
 	claim, validUntil := t.lease.claim, t.checkValidity()
 	drift := claim.LeaseDuration - t.store.cfg.Manager.Validity(claim.LeaseDuration)
 	// Each write makes followers begin their wait again, so this one states only the time that is left.
 	claim.Stated = min(time.Until(validUntil)+drift, claim.LeaseDuration)
-	removesMark := mayWrite && !validUntil.IsZero() && t.lease.mayBeMarked && t.lease.validUntil.Until() > 0
+	removesMark := !validUntil.IsZero() && t.lease.mayBeMarked && t.lease.validUntil.Until() > 0
 	if removesMark {
 		t.setMark(orlease.NoCopy)
 	}

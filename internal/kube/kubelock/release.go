@@ -9,7 +9,7 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// This file ends a term. Each event records why the term ends, or what is known of its work, and then calls carryOut.
+// This file ends a term. Each event records why the term ends, or how far the program has come, and then calls carryOut.
 
 // stepDownIfAsked tells the work of a leader that was asked to step down, or is unhealthy.
 func (l *Lock) stepDownIfAsked(t *term) {
@@ -24,9 +24,9 @@ func (l *Lock) stepDownIfAsked(t *term) {
 // stepDown tells the work of t to stop. Without a context that we can cancel, the elector leads on.
 func (l *Lock) stepDown(t *term, cause error) {
 	l.mu.Lock()
-	isDue := t.led && l.term == t && t.why == notEnding
+	isDue := t.led && l.term == t && t.end.why == notEnding
 	if isDue && l.wouldCancel(cause) {
-		t.why = t.stepDownCause()
+		t.end.why = l.stepDownCause(t)
 	}
 	l.mu.Unlock()
 	if !isDue {
@@ -57,102 +57,85 @@ func (l *Lock) onElectorStopped() {
 	if t == nil { // The term was released.
 		return
 	}
-	l.recordElectorEnd(t, false)
-	l.endTerm(t, candidate.ErrLost)
+	end := l.recordElectorEnd(t, false)
+	if end.why == resigned && t.held() {
+		l.endTerm(t, redlock.ErrNotHeld)
+	} else {
+		l.endTerm(t, candidate.ErrLost)
+	}
 	l.stopped.Store(t)
-	_ = l.carryOut(context.Background(), t)
-	if t.abandon != nil {
-		t.abandon(l.mayWriteLast(t))
+	l.advance(t, end.stage)
+	if t.abandon != nil && end.mayWriteLast() {
+		t.abandon()
 	}
 }
 
-// mayWriteLast reports whether a last write may delay OnStoppedLeading: the stores have answered so far, and no margin is running.
-func (l *Lock) mayWriteLast(t *term) bool {
+func (l *Lock) recordElectorEnd(t *term, asksForRelease bool) ending {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return (t.why == left || t.why == asked) && t.plan != afterMargin
+	end := electorEnd{asksForRelease: asksForRelease, hasGivenUp: t.hasGivenUp()}
+	if t.SteppedDown() {
+		end.stepDown = l.stepDownCause(t)
+	}
+	t.end = t.end.afterElectorEnd(end)
+	return t.end
 }
 
-// recordElectorEnd records what follows from the end of the elector.
-func (l *Lock) recordElectorEnd(t *term, asksForRelease bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	switch {
-	case t.hasGivenUp():
-		t.why = gaveUp
-	case t.why != notEnding: // We have cancelled the elector, or it has asked for the release before.
-	case asksForRelease:
-		t.why = resigned
-	case t.SteppedDown():
-		t.why = t.stepDownCause()
-	default:
-		t.why = left
-	}
-	switch {
-	case t.work == WorkRunsInManager && t.why != gaveUp: // A manager cancels its elector only after the Runnables have returned.
-		t.work = WorkHasStopped
-	case t.work == WorkRuns && asksForRelease: // The program wants a handover, and may exit without calling the CancelFunc.
-		t.work = WorkIsHidden
-	}
-}
-
-// maxReleaseDelay bounds how long a release delays OnStoppedLeading.
-const maxReleaseDelay = 500 * time.Millisecond
-
-// PrepareExit is called before OnStoppedLeading, because most programs exit there, and can then release nothing. The channel work
-// tells how OnStartedLeading has returned. If that return allows the release, PrepareExit waits for it, for a margin at most.
-func (l *Lock) PrepareExit(work <-chan Work) {
+// PrepareExit is called before OnStoppedLeading, in which most programs exit. The channel is closed when OnStartedLeading has returned.
+func (l *Lock) PrepareExit(callbackReturned <-chan struct{}) {
 	t := l.stopped.Load()
 	if !t.held() {
 		return
 	}
 	l.mu.Lock()
-	isWorthWaiting, margin := whenToRelease(t.cause(), WorkHasReturned) == atOnce, t.margin()
+	patience := t.end.timeForCallback(t.margin(), time.Until(t.Lease.ValidUntil()))
 	l.mu.Unlock()
-	if !isWorthWaiting {
-		return
-	}
-	// Work that only OnStoppedLeading stops must still get its margin before the lease expires.
-	patience := min(margin, time.Until(t.Lease.ValidUntil())-margin)
 	select {
-	case known := <-work:
-		done := make(chan struct{})
-		go func() { // The release ends with the validity of t at the latest.
-			defer close(done)
-			l.recordWork(t, known)
-		}()
-		select {
-		case <-done:
-		case <-time.After(maxReleaseDelay):
-		}
-	case <-time.After(max(patience, minPatience)):
+	case <-callbackReturned:
+		l.advance(t, mayExit)
+	case <-time.After(patience):
 	}
 }
 
-// minPatience is enough for an OnStartedLeading that returns as soon as its context ends.
-const minPatience = 100 * time.Millisecond
+// RecordReturn records that both callbacks have returned, or that Start is about to return. It returns after the release, if there is one.
+func (l *Lock) RecordReturn() { l.advance(l.stopped.Load(), returned) }
 
-// RecordWorkStopped records that the work of the last term has stopped. It returns after the release, if there is one.
-func (l *Lock) RecordWorkStopped() {
-	if t := l.stopped.Load(); t != nil {
-		l.recordWork(t, WorkHasStopped)
-	}
-}
+// RecordWorkStopped takes the program's word that the work of the last term has stopped. It returns after the release, if there is one.
+func (l *Lock) RecordWorkStopped() { l.advance(l.stopped.Load(), workStopped) }
 
 // forgetLastTerm is called before an attempt to begin a term. The program has then finished with a term that was lost.
 func (l *Lock) forgetLastTerm() {
 	if t := l.stopped.Swap(nil); t != nil && t.isLost() {
-		l.recordWork(t, WorkHasStopped)
+		l.advance(t, workStopped)
 	}
 }
 
-func (l *Lock) recordWork(t *term, work Work) {
-	l.mu.Lock()
-	if t.work != WorkHasStopped {
-		t.work = work
+// advance records that the program has reached a stage, and acts on it. t may be nil.
+func (l *Lock) advance(t *term, s stage) {
+	if t == nil {
+		return
 	}
+	l.mu.Lock()
+	t.end = t.end.reaching(s)
 	l.mu.Unlock()
-	_ = l.carryOut(context.Background(), t)
+	if s == returned && t.isLost() { // Another leader may be about to begin.
+		waitAtMost(maxExitDelay, func() { _ = l.carryOut(context.Background(), t) })
+	} else if err := l.carryOut(context.Background(), t); err != nil {
+		l.info("The release was not confirmed", "epoch", t.Epoch, "reason", err.Error())
+	}
+}
+
+// maxCleanUpTime is enough to close a connection to a Redis that answers.
+const maxCleanUpTime = 20 * time.Millisecond
+
+// CleanUp calls f, with which an owner closes its connection to Redis. After a term it waits only briefly, because the program must be able
+// to exit before the next leader begins.
+func (l *Lock) CleanUp(f func()) {
+	if l.hasEverLed() {
+		waitAtMost(maxCleanUpTime, f)
+	} else {
+		f()
+	}
 }
 
 // carryOut asks whenToRelease, and acts if the answer has changed. It returns the error of a release that it has made itself.
@@ -160,7 +143,8 @@ func (l *Lock) carryOut(ctx context.Context, t *term) error {
 	l.mu.Lock()
 	before := t.plan
 	if before != atOnce {
-		t.plan = whenToRelease(t.cause(), t.work)
+		t.end.isLost = t.isLost()
+		t.plan = t.end.whenToRelease()
 	}
 	plan, margin := t.plan, t.margin()
 	if plan != before && l.term != t && t.held() {
@@ -215,22 +199,25 @@ func (t *term) unlock(ctx context.Context) error {
 	}
 }
 
-// maxShortenTime bounds how long the program waits for the stores to shorten its lease.
-const maxShortenTime = 250 * time.Millisecond
+// maxExitDelay bounds how long the program waits for the stores to shorten its lease, or to release a lease that is lost.
+const maxExitDelay = 250 * time.Millisecond
 
 // releaseAfter releases the lease after the margin. The process may exit before, so the stores are told to let the lease expire a
 // little later. If that fails too, the lease lasts for its TTL.
 func (l *Lock) releaseAfter(t *term, margin time.Duration) {
-	l.info("Stepping down: the next leader waits until the work has stopped, for a margin at most", "epoch", t.Epoch,
+	l.info("Stepping down: the next leader waits, so that this process can stop its work or exit", "epoch", t.Epoch,
 		"margin", margin.Round(time.Millisecond).String())
-	if ttl := margin + max(margin/10, maxShortenTime); l.cfg.checkTTL(ttl) == nil && ttl < time.Until(t.Lease.ValidUntil()) {
-		ctx, cancel := context.WithTimeout(context.Background(), maxShortenTime)
+	if ttl := margin + max(margin/10, maxExitDelay); l.cfg.checkTTL(ttl) == nil && ttl < time.Until(t.Lease.ValidUntil()) {
+		ctx, cancel := context.WithTimeout(context.Background(), maxExitDelay)
 		defer cancel()
 		_ = t.shorten(ctx, ttl)
 	}
 	time.AfterFunc(margin, func() {
+		l.mu.Lock()
+		t.end.hasHadMargin = true
+		l.mu.Unlock()
 		if t.held() {
-			l.recordWork(t, WorkHasStopped)
+			_ = l.carryOut(context.Background(), t)
 		}
 	})
 }

@@ -4,22 +4,17 @@ import (
 	"testing"
 	"time"
 
-	"k8s.io/client-go/tools/leaderelection"
-
-	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/kube/kubelock"
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
-	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 const margin = leaseDuration - renewDeadline
 
 // startLeaderThatExits returns a leader whose OnStoppedLeading ends its process. The channel gets the time of that exit.
-func (c cluster) startLeaderThatExits(opts ...option) (*pod, <-chan time.Time) {
+func (c cluster) startLeaderThatExits() (*pod, <-chan time.Time) {
 	exited := make(chan time.Time, 1)
-	p, elector := c.newPod("leader", opts...)
+	p, elector := c.newPod("leader")
 	elector.Callbacks.OnStoppedLeading = func() {
 		p.isolate()
 		exited <- time.Now()
@@ -34,26 +29,6 @@ func wantToLeadAfterTheMargin(t *testing.T, follower *pod, exit time.Time) {
 	wait.Within(t, 2*leaseDuration, "the follower leads", follower.leads)
 	if took := time.Since(exit); took < margin || took > 8*time.Second+wait.Interval {
 		t.Errorf("the follower leads %v after the exit", took)
-	}
-}
-
-func TestLeaderThatStepsDownAndExitsIsFollowedAfterTheMargin(t *testing.T) {
-	for name, store := range map[string]option{
-		"Redis alone": func(cfg *kubelock.Config, _ *leaderelection.LeaderElectionConfig) { cfg.OrLease = nil },
-		"OrLease":     func(*kubelock.Config, *leaderelection.LeaderElectionConfig) {},
-		"AndLease": func(cfg *kubelock.Config, _ *leaderelection.LeaderElectionConfig) {
-			cfg.AndLease, cfg.OrLease = cfg.OrLease, nil
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inCluster(t, func(t *testing.T, c cluster) {
-				_, exited := c.startLeaderThatExits(store)
-				follower := c.start("follower", store)
-				time.Sleep(leaseDuration)
-				must.Succeed(t, c.redis.Manager(t).RequestRelease(t.Context(), candidate.KeysOf("ns", "name").Lease))
-				wantToLeadAfterTheMargin(t, follower, <-exited)
-			})
-		})
 	}
 }
 

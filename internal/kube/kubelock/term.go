@@ -8,6 +8,7 @@ import (
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/kube/kubeapi"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -16,8 +17,8 @@ import (
 type term struct {
 	*candidate.Term
 
-	// abandon tells the store that the elector has stopped leading. It has no effect after a release, and may be nil.
-	abandon func(mayWrite bool)
+	// abandon makes the last write of a term that may have to expire. It may be nil.
+	abandon func()
 
 	// shorten makes the lease expire after this time.
 	shorten func(context.Context, time.Duration) error
@@ -28,9 +29,8 @@ type term struct {
 	givesUpAt     time.Time     // While renewals fail, the elector gives up at this time. Otherwise the time is zero.
 	renewDeadline time.Duration // No renewal of the elector has had more time.
 
-	// whenToRelease has last decided on plan, given why and work. released is closed when the plan atOnce has been carried out.
-	why      cause
-	work     Work
+	// whenToRelease has last decided on plan, given end. released is closed when the plan atOnce has been carried out.
+	end      ending
 	plan     releaseTime
 	released chan struct{}
 }
@@ -40,17 +40,10 @@ func (t *term) held() bool { return t != nil && t.Held() }
 
 func (t *term) isLost() bool { return errors.Is(t.Lease.Err(), redlock.ErrLockLost) }
 
-// cause returns why t ends. A loss counts even if the term was ending for another cause.
-func (t *term) cause() cause {
-	if t.isLost() {
-		return lost
-	}
-	return t.why
-}
-
-// stepDownCause returns the cause for a leader that steps down now.
-func (t *term) stepDownCause() cause {
-	if both, hasBoth := t.Lease.(*orLeaseTerm); hasBoth && both.isCutOff() {
+// stepDownCause returns the cause for a leader that steps down now. Without a Kubernetes Lease, only its checks can show a cut-off.
+func (l *Lock) stepDownCause(t *term) cause {
+	both, hasBoth := t.Lease.(*orLeaseTerm)
+	if hasBoth && both.isCutOff() || errors.Is(l.candidate.FailingChecks(), kubeapi.ErrServerLost) {
 		return cutOff
 	}
 	return asked
@@ -83,7 +76,7 @@ func (l *Lock) beginTerm(t *term) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.term, t.renewedAt = t, time.Now()
-	t.work, t.released = l.work, make(chan struct{})
+	t.end.driver, t.released = l.driver, make(chan struct{})
 }
 
 // recordLeading records that the elector has reported that it leads, and watches for the loss of the lease, which may have happened

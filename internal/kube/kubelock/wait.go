@@ -27,12 +27,12 @@ func (l *Lock) next(ctx context.Context, known *observation) (*observation, erro
 		return nil, l.wrap("reading", err)
 	}
 	if known == nil {
-		return l.store.observe(ctx)
+		return l.observeAndLog(ctx)
 	}
 	w := l.cfg.Manager.Watch(l.candidate.Keys.Lease)
 	defer w.Close()
 	for {
-		o, err := l.store.observe(ctx) // The read follows Watch, so that no release is missed.
+		o, err := l.observeAndLog(ctx) // The read follows Watch, so that no release is missed.
 		switch {
 		case ctx.Err() != nil:
 			return known, nil
@@ -48,9 +48,28 @@ func (l *Lock) next(ctx context.Context, known *observation) (*observation, erro
 	}
 }
 
+func (l *Lock) observeAndLog(ctx context.Context) (*observation, error) {
+	o, err := l.store.observe(ctx)
+	l.logLeader(o)
+	return o, err
+}
+
 // leaseDuration returns the best known LeaseDuration. client-go tells its own only when it first tries to acquire the lease.
 func (l *Lock) leaseDuration() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return cmp.Or(l.cfg.LeaseDuration, l.electorTTL, candidate.DefaultLeaseDuration)
+}
+
+// waitAtMost calls f, and returns after limit even if f still runs.
+func waitAtMost(limit time.Duration, f func()) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		f()
+	}()
+	select {
+	case <-done:
+	case <-time.After(limit):
+	}
 }
