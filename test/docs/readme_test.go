@@ -71,9 +71,38 @@ func TestReadmeProgramWithResourcelockHasAnEpochAndExitsAfterALoss(t *testing.T)
 	server := redistest.Start(t)
 	p := process.StartLogged(t, "hello", exec.Command(buildReadmeProgram(t, "resourcelock", server.Addr())))
 	wait.For(t, "the program leads", func() bool { return strings.Contains(p.Log(), "leading with epoch 1") })
+	wait.For(t, "it warns of a Redis that loses writes", func() bool { return strings.Contains(p.Log(), "Redis has appendonly no") })
 
 	server.Client().Del(t.Context(), "{/hello}:lease")
 	if !p.ExitsWithin(wait.Timeout) || p.Err() == nil || !strings.Contains(p.Log(), "stopped leading") {
 		t.Error("the program does not exit in OnStoppedLeading after a loss")
+	}
+}
+
+func TestReadmeProgramWithResourcelockHandsOverAtCtrlCOnThreeNodes(t *testing.T) {
+	servers := redistest.StartN(t, 3)
+	binary := buildReadmeProgram(t, "resourcelock", servers[0].Addr()+","+servers[1].Addr()+","+servers[2].Addr())
+	start := func(line string) *process.Logged {
+		p := process.StartLogged(t, "hello", exec.Command(binary))
+		wait.For(t, "the program logs "+line, func() bool { return strings.Contains(p.Log(), line) })
+		return p
+	}
+	leader, follower := start("leading with epoch"), start("acquire leader lease")
+	for _, p := range []*process.Logged{follower, leader} {
+		must.Succeed(t, p.Signal(syscall.SIGINT))
+		if !p.ExitsWithin(wait.Timeout) || p.Err() != nil {
+			t.Fatal("the program does not exit with 0")
+		}
+	}
+	_, afterWork, _ := strings.Cut(leader.Log(), "the work has stopped")
+	if !strings.Contains(afterWork, "left the election") || strings.Contains(leader.Log(), "epoch 0") {
+		t.Error("the leader has no epoch, or does not stop its work first")
+	}
+	var held int64
+	for _, s := range servers {
+		held += s.Client().Exists(t.Context(), "{/hello}:lease").Val()
+	}
+	if held > 1 {
+		t.Errorf("%d nodes still have the lease", held)
 	}
 }
