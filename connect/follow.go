@@ -75,7 +75,7 @@ func (t *tracker) askInfo(ctx context.Context, send redis.ProcessHook) (wire.Inf
 		return nil, nil
 	}
 	info := redis.NewStringCmd(ctx, "info")
-	err := send(ctx, sentOnce{info})
+	err := sendOnce(ctx, send, info)
 	if isRefusal(err) || err != nil && !errors.As(err, new(redis.Error)) {
 		return nil, err
 	}

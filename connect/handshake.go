@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -45,11 +47,11 @@ func (h handshake) logIn(ctx context.Context, send redis.ProcessHook, cmd redis.
 	last := &cmd.Args()[len(cmd.Args())-1]
 	password, ok := (*last).(string) // Without a password, HELLO ends with a number.
 	if !ok {
-		return send(ctx, sentOnce{cmd})
+		return sendOnce(ctx, send, cmd)
 	}
 	return h.password.trySpellings(password, func(p string) error {
 		*last = p
-		err := send(ctx, sentOnce{cmd})
+		err := sendOnce(ctx, send, cmd)
 		if redis.HasErrorPrefix(err, "unknown command") {
 			return unknownCommand(cmd.Name())
 		}
@@ -59,13 +61,21 @@ func (h handshake) logIn(ctx context.Context, send redis.ProcessHook, cmd redis.
 
 // giveUp closes the socket of a login that has failed.
 func giveUp(ctx context.Context, send redis.ProcessHook) {
-	_ = send(ctx, sentOnce{redis.NewCmd(ctx, giveUpCommand)})
+	_ = sendOnce(ctx, send, redis.NewCmd(ctx, giveUpCommand))
 }
 
-// sentOnce is a step of a login that go-redis must not retry. It would pause, and then use the same failed connection.
-type sentOnce struct{ redis.Cmder }
+// sendOnce sends a step of a login. go-redis must not retry it, because it would pause, and then use the same failed connection.
+func sendOnce(ctx context.Context, send redis.ProcessHook, cmd redis.Cmder) error {
+	err := send(ctx, noRetry{cmd})
+	if deadline, ok := ctx.Deadline(); ok && os.IsTimeout(err) && !time.Now().Before(deadline) {
+		return context.DeadlineExceeded // Callers look for this error, and the socket may time out just before ctx does.
+	}
+	return err
+}
 
-func (sentOnce) NoRetry() bool { return true }
+type noRetry struct{ redis.Cmder }
+
+func (noRetry) NoRetry() bool { return true }
 
 // useTLSPorts corrects the reply from which go-redis v9.24 learns the nodes of a Cluster. go-redis does not know that our Dialer uses TLS,
 // so it would take each node's plain port. For a node without a plain port, it would take the port of the node that replied.

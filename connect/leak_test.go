@@ -132,7 +132,7 @@ func TestLoginsThatTimeOutLeaveNoSocket(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 			err := conn.Nodes[0].Client.Ping(ctx).Err()
 			cancel()
-			if !os.IsTimeout(err) {
+			if !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("%s: the error is %v, want a timeout", step, err)
 			}
 		}
