@@ -66,7 +66,8 @@ outlast the command get SIGTERM after a second, and SIGKILL after --grace. If th
 exited by itself, a warning names them.
 
 At a step-down only the command gets SIGTERM, so that it can end its own processes in order. What
-outlasts it gets SIGTERM as above. All get SIGKILL when --grace has passed since the step-down.
+outlasts it gets SIGTERM as above, or after five sixths of --grace if the command still runs. All
+get SIGKILL when --grace has passed since the first SIGTERM.
 
 If the lease cannot be renewed, all these processes get SIGTERM after two thirds of the lease's
 duration, and SIGKILL before another machine can lead. If the lease was deleted, they are killed

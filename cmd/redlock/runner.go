@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -189,6 +190,9 @@ func (r *runner) lead(ctx, leading context.Context, term *candidate.Term) (isDon
 	case r.once, end.isInterrupted, end.Code != 0 && isClosedPipe(unix.Stdout): // With a closed pipe, every restart would fail too.
 		return true, exitStatus(end.Code)
 	default:
+		if end.Lost && end.Signal == syscall.SIGKILL {
+			r.g.warn(fmt.Sprintf("the lease %s was lost or not renewed in time, so redlock has killed its command", r.lease))
+		}
 		r.g.log.Info("Command ended: waiting for the next turn", "lease", r.lease, "epoch", epoch, "exitCode", end.Code, "lost", end.Lost)
 		_ = r.elector.StepDown(leading) // StepDown fails only if the lease is lost.
 		return false, nil

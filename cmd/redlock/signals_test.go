@@ -65,3 +65,13 @@ func TestCommandThatEndsInTimeDoesNotFailForItsLeftovers(t *testing.T) {
 		t.Errorf("the run ends with %+v", end)
 	}
 }
+
+func TestJobThatASignalHasEndedIsRepeated(t *testing.T) {
+	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGHUP} {
+		passed := newPassedSignals(false)
+		passed.add(sig, false, time.Now())
+		if new(runOptions).endingOf(watchdog.Result{Code: 128 + int(sig)}, passed, false, time.Now()).counts() {
+			t.Errorf("%v: the run counts as done", sig)
+		}
+	}
+}

@@ -80,10 +80,11 @@ func (r *runner) supervise(leading context.Context, command *watchdog.Command, s
 
 // endingOf explains a result. A command that was ended at its time limit has failed, even if it exited with 0.
 func (o *runOptions) endingOf(result watchdog.Result, passed *passedSignals, isPastLimit bool, now time.Time) ending {
+	isInterrupted := passed.meanExit(result, now)
 	end := ending{
 		Result:        result,
-		isInterrupted: passed.meanExit(result, now),
-		wasToldToEnd:  result.Stopped || passed.has(syscall.SIGTERM) || passed.has(syscall.SIGINT),
+		isInterrupted: isInterrupted,
+		wasToldToEnd:  result.Stopped || isInterrupted || passed.has(syscall.SIGINT),
 		isOverTime:    isPastLimit && result.Stopped,
 	}
 	if end.isOverTime {

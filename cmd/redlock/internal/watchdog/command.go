@@ -26,7 +26,7 @@ type Options struct {
 	Env  []string // Env is added to the environment of this process.
 
 	LeaseDuration time.Duration // The lease ends this long after a renewal.
-	Grace         time.Duration // After Stop, SIGKILL follows SIGTERM by this time.
+	Grace         time.Duration // SIGKILL follows the first SIGTERM by this time.
 }
 
 // Result is how a command has ended.
@@ -166,11 +166,13 @@ func (c *Command) killOrphans(command process) {
 	if adopts {
 		command = process{}
 	}
-	for self := syscall.Getpid(); ; time.Sleep(sweep) {
+	const enough = 3 // One listing can miss a process whose parent has just forked and exited.
+	for self, emptyInARow := syscall.Getpid(), 0; emptyInARow < enough; time.Sleep(sweep) {
 		all, _ := processes()
 		orphans := family(withoutOlderChildren(all, self, c.started), self, command)
-		if len(signalEach(orphans, syscall.SIGKILL)) == 0 {
-			return
+		emptyInARow++
+		if len(signalEach(orphans, syscall.SIGKILL)) > 0 {
+			emptyInARow = 0
 		}
 	}
 }

@@ -5,7 +5,7 @@
 // ends, redlock ends the command.
 //
 // At a planned stop only the command gets SIGTERM, so that it can end its own processes in order. What is left gets SIGTERM when the
-// command has ended. If the lease is not renewed, all processes get SIGTERM together, because little time is left.
+// command has ended, or late in the grace. If the lease is not renewed, all processes get SIGTERM together, because little time is left.
 //
 // The kernel's PR_SET_PDEATHSIG alone is not enough: it does not cover a parent that is stopped, nor the children of the command. It
 // is also set, in case both processes are killed. The processes that the command started then remain.

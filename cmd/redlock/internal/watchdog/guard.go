@@ -32,13 +32,10 @@ type guard struct {
 
 	command process
 	result  *Result // result is nil until the command has ended.
-	lost    bool    // The command was told to end because the lease was not renewed.
 	stopped bool    // A planned stop began while the command ran.
 
 	// terminated has the processes that got SIGTERM. The watchdog sends no second one, at which many programs abandon their work.
 	terminated map[int]bool
-	// SIGTERM goes to the processes that exist when it is due. Those that they start to clean up do not get it.
-	isLossHandled, areLeftoversHandled bool
 
 	// leftovers has the names of the processes that were signalled after the command had ended.
 	leftovers map[int]string
@@ -88,21 +85,18 @@ func run(args []string) error {
 	orders := make(chan order)
 	go receive(conn, orders)
 	g := &guard{terminated: make(map[int]bool), leftovers: make(map[int]string)}
-	g.schedule = schedule{
-		lease: time.Duration(numbers[2]), grace: time.Duration(numbers[3]),
-		validUntil: (<-orders).ValidUntil, stopAt: never, endedAt: never,
-	}
+	g.schedule = newSchedule(time.Duration(numbers[2]), time.Duration(numbers[3]), (<-orders).ValidUntil)
 
 	tell := json.NewEncoder(conn)
 	if sinceBoot() >= g.lossAt() {
 		// Too little of the lease is left, so the command does not start.
 		g.result = &Result{Code: 128 + int(syscall.SIGTERM), Signal: syscall.SIGTERM}
-		g.lost = true
+		g.isLost = true
 	} else if g.start(args[len(numbers):], numbers[1]) {
 		_ = tell.Encode(report{Pid: g.command.pid, Group: g.command.group}) // If redlock has ended, receive closes orders.
 		g.watch(orders)
 	}
-	g.result.Lost, g.result.Stopped, g.result.Leftovers = g.lost, g.stopped, g.leftovers
+	g.result.Lost, g.result.Stopped, g.result.Leftovers = g.isLost, g.stopped, g.leftovers
 	_ = tell.Encode(report{Result: g.result})
 	return conn.Close()
 }
@@ -150,8 +144,7 @@ func (g *guard) watch(orders <-chan order) {
 	children := make(chan os.Signal, 1)
 	signal.Notify(children, syscall.SIGCHLD)
 	for {
-		reap(g.ended)
-		if g.result != nil && len(signalEach(g.family(), 0)) == 0 {
+		if hasChildren := reap(g.ended); g.result != nil && !g.hasLeftovers(hasChildren) {
 			return
 		}
 		now := sinceBoot()
@@ -168,12 +161,22 @@ func (g *guard) watch(orders <-chan order) {
 	}
 }
 
+// hasLeftovers reports whether a process is left that the watchdog may end. A listing is not atomic: it misses a process whose parent has
+// just forked and exited. So an empty listing counts only if the kernel knows of no child either.
+func (g *guard) hasLeftovers(hasChildren bool) bool {
+	listed := g.family()
+	if len(listed) == 0 {
+		return hasChildren
+	}
+	return slices.ContainsFunc(listed, process.maySignal)
+}
+
 func (g *guard) obey(o order) {
 	if o.ValidUntil != 0 {
 		g.validUntil = o.ValidUntil
 	}
 	if o.Stop {
-		g.stopAt = min(g.stopAt, sinceBoot())
+		g.beginGrace(sinceBoot())
 	}
 	if g.result != nil {
 		return
@@ -210,21 +213,17 @@ func (g *guard) ended(pid int, status syscall.WaitStatus) {
 
 // enforce sends the signals that are due.
 func (g *guard) enforce(now time.Duration) {
-	if killAt := g.killAt(); now >= killAt {
-		g.lost = g.lost || g.result == nil && killAt < g.stopAt+g.grace
+	terminates, kills := g.advance(now)
+	if terminates {
+		g.terminate(g.family())
+	}
+	if kills {
 		// The group is killed first, because a busy machine needs time to list the processes.
 		if g.command.leadsGroup() && g.result == nil {
 			_ = syscall.Kill(-g.command.group, syscall.SIGKILL)
 		}
 		g.noteLeftovers(signalEach(g.family(), syscall.SIGKILL))
-		return
 	}
-	isLoss, areLeftoversDue := now >= g.lossAt(), now >= g.leftoversAt()
-	g.lost = g.lost || isLoss && g.result == nil && g.lossAt() < g.stopAt
-	if isLoss && !g.isLossHandled || areLeftoversDue && !g.areLeftoversHandled {
-		g.terminate(g.family())
-	}
-	g.isLossHandled, g.areLeftoversHandled = isLoss, areLeftoversDue
 }
 
 // terminate sends SIGTERM to those of the processes that have not had it.

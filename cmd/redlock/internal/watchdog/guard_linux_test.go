@@ -24,9 +24,14 @@ type script struct {
 
 func startScript(t *testing.T, lease time.Duration, text string) script {
 	t.Helper()
+	return startWithGrace(t, lease, time.Hour, text)
+}
+
+func startWithGrace(t *testing.T, lease, grace time.Duration, text string) script {
+	t.Helper()
 	dir := t.TempDir()
 	args := []string{"sh", "-c", `cd "$0"; exec >/dev/null 2>&1; ` + text, dir}
-	c, err := Start(Options{Args: args, LeaseDuration: lease, Grace: time.Hour}, boottime.Now().Add(lease))
+	c, err := Start(Options{Args: args, LeaseDuration: lease, Grace: grace}, boottime.Now().Add(lease))
 	must.Succeed(t, err)
 	t.Cleanup(func() {
 		c.Kill()
@@ -144,5 +149,37 @@ func TestEachProcessGetsOneSIGTERMAtALoss(t *testing.T) {
 				t.Errorf("the command got %q, and its worker %q", command, worker)
 			}
 		})
+	}
+}
+
+// Each process of the chain forks and exits at once, so a listing of processes often shows none of them.
+func TestChildThatKeepsForkingDoesNotOutliveTheRun(t *testing.T) {
+	const text = `exec 9>lock; flock 9; hop() { if [ $1 = 0 ]; then exec sleep 30; fi; hop $(($1 - 1)) & }; hop 200`
+	for range 3 {
+		s := startWithGrace(t, time.Hour, time.Second, text)
+		if !s.endsWithin(wait.Timeout) || exec.Command("flock", "-n", filepath.Join(s.dir, "lock"), "true").Run() != nil {
+			t.Fatal("a process of the command still runs")
+		}
+	}
+}
+
+func TestRenewalAfterSIGTERMDoesNotPreventSIGKILL(t *testing.T) {
+	const lease = time.Hour
+	s := startWithGrace(t, lease, time.Second, stubborn)
+	s.process("orphan")
+	s.Extend(boottime.Now().Add(lease / 3))
+	s.Extend(boottime.Now().Add(lease))
+	if !s.endsWithin(wait.Timeout) || !s.Result().Lost || s.Result().Signal != syscall.SIGKILL {
+		t.Error("the command is not killed for its loss")
+	}
+}
+
+func TestScriptWithATrapCleansUpAtAStop(t *testing.T) {
+	// The trap has a sixth of the grace, which must be enough for a busy machine.
+	s := startWithGrace(t, time.Hour, 12*time.Second, `trap 'exit 7' TERM; sh -c 'echo >ready; exec sleep 600'`)
+	s.read("ready")
+	s.Stop()
+	if !s.endsWithin(wait.Timeout) || s.Result().Code != 7 {
+		t.Error("the trap has not run")
 	}
 }

@@ -18,6 +18,9 @@ type process struct {
 // leadsGroup reports whether p has a process group of its own.
 func (p process) leadsGroup() bool { return p.pid != 0 && p.pid == p.group }
 
+// maySignal reports false for a process of another user. It reports true for one that has just ended, and so may have left a child.
+func (p process) maySignal() bool { return syscall.Kill(p.pid, 0) != syscall.EPERM }
+
 // keepsNumber reports whether the kernel gives the pid of p, which was reaped, to no other process: its group still has members.
 func (p process) keepsNumber(all []process) bool {
 	return p.leadsGroup() && slices.ContainsFunc(all, func(other process) bool { return other.group == p.group })

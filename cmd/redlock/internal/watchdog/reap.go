@@ -29,15 +29,15 @@ func ReapOrphans() (stop func()) {
 	}
 }
 
-// reap calls ended for every child that has ended.
-func reap(ended func(pid int, status syscall.WaitStatus)) {
+// reap calls ended for every child that has ended, and reports whether others still run.
+func reap(ended func(pid int, status syscall.WaitStatus)) (hasChildren bool) {
 	for {
 		var status syscall.WaitStatus
 		pid, err := syscall.Wait4(-1, &status, syscall.WNOHANG, nil)
 		switch {
 		case errors.Is(err, syscall.EINTR):
 		case err != nil || pid == 0:
-			return
+			return err == nil
 		default:
 			ended(pid, status)
 		}
