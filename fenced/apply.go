@@ -5,8 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -21,6 +23,9 @@ func (c *Client) Apply(ctx context.Context, obj runtime.ApplyConfiguration, opts
 	o := new(client.ApplyOptions).ApplyOptions(opts)
 	w := write{obj: given, version: given.ResourceVersion, dryRun: o.DryRun, hasEpoch: true}
 	w.stamping = stampingOfApply(ptr.Deref(o.Force, false))
+	w.preview = previewOf(c.keys, obj, func(u *unstructured.Unstructured) error {
+		return c.Client.Apply(ctx, client.ApplyConfigurationFromUnstructured(u), append(slices.Clip(opts), client.DryRunAll)...)
+	})
 	w.send = func(at condition) error {
 		sent := given.DeepCopy()
 		c.keys.set(sent, at.stamp)
@@ -70,6 +75,7 @@ func metadataOf(config runtime.ApplyConfiguration) (*metav1.PartialObjectMetadat
 // setMetadata gives config the annotations and the version of from.
 func setMetadata(config runtime.ApplyConfiguration, from *metav1.PartialObjectMetadata) error {
 	if obj, ok := config.(metav1.Object); ok { // It is unstructured.
+		detach(obj)
 		obj.SetAnnotations(from.Annotations)
 		obj.SetResourceVersion(from.ResourceVersion)
 		return nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/lru"
 	"k8s.io/utils/ptr"
@@ -29,6 +30,8 @@ type Client struct {
 	hides     bool
 	epoch     func(context.Context) (epoch uint64, leading bool)
 	revisions *lru.Cache // It has the revisions that the caller got last, so that a write after a read needs no further read.
+	interim   *lru.Cache // It has the revisions that a stamp's own patch has made. See refresh.
+	stamped   *lru.Cache // It has the objects that a term has stamped. See skipsStamp.
 }
 
 // Client returns a client that writes with c. epoch returns the epoch of the current term, and whether this process leads. An
@@ -44,7 +47,10 @@ func (f Fence) Client(c client.Client, epoch func(context.Context) (epoch uint64
 	if err := f.check(); err != nil {
 		return nil, err
 	}
-	return &Client{Client: c, keys: f.keys(), hides: f.HideStamps, epoch: epoch, revisions: lru.New(maxRemembered)}, nil
+	return &Client{
+		Client: c, keys: f.keys(), hides: f.HideStamps, epoch: epoch,
+		revisions: lru.New(maxRemembered), interim: lru.New(maxRemembered), stamped: lru.New(maxRemembered),
+	}, nil
 }
 
 // Epoch returns the epoch of the current term, or ErrNotLeading.
@@ -58,49 +64,88 @@ func (c *Client) Epoch(ctx context.Context) (uint64, error) {
 
 // Create stamps obj and creates it. A review of access or of a token is a question, and is sent as it is.
 func (c *Client) Create(ctx context.Context, obj client.Object, opts ...client.CreateOption) error {
-	if kind, _ := c.GroupVersionKindFor(obj); kind.Group == "authorization.k8s.io" || kind.Group == "authentication.k8s.io" {
+	if _, err := annotationsOf(obj); err != nil {
+		return err
+	}
+	switch kind, _ := c.GroupVersionKindFor(obj); {
+	case kind.Group == "authorization.k8s.io" || kind.Group == "authentication.k8s.io":
 		return c.Client.Create(ctx, obj, opts...)
+	case kind.Group == "" && kind.Kind == "Binding":
+		return c.createBinding(ctx, obj, opts)
 	}
 	t, err := c.termOf(ctx)
 	if err != nil {
 		return err
 	}
-	annotations := obj.GetAnnotations()
+	restore := saveMetadata(obj)
 	c.keys.set(obj, c.keys.format(stamp{}.after(t)))
 	if err := c.Client.Create(ctx, obj, opts...); err != nil {
-		obj.SetAnnotations(annotations)
+		restore()
 		return err
 	}
+	c.recordStamp(t, obj.GetUID())
 	c.receive(obj)
 	return nil
 }
 
+// createBinding fences the Pod of a Binding. The Binding gets no stamp, because the server copies its annotations to the Pod.
+func (c *Client) createBinding(ctx context.Context, binding client.Object, opts []client.CreateOption) error {
+	pod, err := c.targetOf(binding)
+	if err != nil {
+		return err
+	}
+	pod.SetKind("Pod")
+	return c.writeConditional(ctx, write{obj: pod, version: binding.GetResourceVersion(), send: func(at condition) error {
+		defer saveMetadata(binding)()
+		c.keys.set(binding, nil)
+		binding.SetResourceVersion(at.version)
+		return c.Client.Create(ctx, binding, opts...)
+	}})
+}
+
 // Update stamps obj and updates it.
 func (c *Client) Update(ctx context.Context, obj client.Object, opts ...client.UpdateOption) error {
-	w := write{obj: obj, version: obj.GetResourceVersion(), hasEpoch: true}
+	if _, err := annotationsOf(obj); err != nil {
+		return err
+	}
+	w := write{obj: obj, version: obj.GetResourceVersion(), dryRun: new(client.UpdateOptions).ApplyOptions(opts).DryRun, hasEpoch: true}
+	w.preview = previewOf(c.keys, obj, func(u *unstructured.Unstructured) error {
+		return c.Client.Update(ctx, u, append(slices.Clip(opts), client.DryRunAll)...)
+	})
 	w.send = func(at condition) error {
-		if w.version == "" && at.version != "" {
-			// Many kinds refuse an update without a version. Our version must not make them accept it, so a dry run asks first.
-			probe := obj.DeepCopyObject().(client.Object)
-			c.keys.set(probe, at.stamp)
-			if err := c.Client.Update(ctx, probe, append(slices.Clip(opts), client.DryRunAll)...); apierrors.IsInvalid(err) {
-				return err
-			}
+		if err := c.checkMissingVersion(w, at); err != nil {
+			return err
 		}
 		return c.sendObject(obj, at, func() error { return c.Client.Update(ctx, obj, opts...) })
 	}
 	return c.writeConditional(ctx, w)
 }
 
+// checkMissingVersion returns the error with which many kinds refuse an update without a version. Our version must not make them accept it.
+func (c *Client) checkMissingVersion(w write, at condition) error {
+	if w.version != "" || at.version == "" || w.preview == nil {
+		return nil
+	}
+	target, err := c.targetOf(w.obj)
+	if err != nil {
+		return err
+	}
+	if err := w.preview(condition{stamp: at.stamp}, target); apierrors.IsInvalid(err) {
+		return err
+	}
+	return nil
+}
+
 // sendObject calls request while obj has the version and the stamp of at. After an error, the caller can send obj again.
 func (c *Client) sendObject(obj client.Object, at condition, request func() error) error {
-	annotations, version := obj.GetAnnotations(), obj.GetResourceVersion()
+	restore := saveMetadata(obj)
 	c.keys.set(obj, at.stamp)
 	obj.SetResourceVersion(at.version)
 	if err := request(); err != nil {
-		obj.SetAnnotations(annotations)
-		if version == "" || at.version == absent { // Otherwise only our stamp separates the two versions.
-			obj.SetResourceVersion(version)
+		restore()
+		if given, stamped := obj.GetResourceVersion(), at.version; given != "" && given != stamped && stamped != absent {
+			detach(obj)
+			obj.SetResourceVersion(stamped) // Only our stamp separates the two versions.
 		}
 		return err
 	}
@@ -119,6 +164,9 @@ func (c *Client) Patch(ctx context.Context, obj client.Object, patch client.Patc
 	w.obj, w.dryRun = obj, o.DryRun
 	if patch.Type() == types.ApplyPatchType {
 		w.stamping = stampingOfApply(ptr.Deref(o.Force, false))
+	}
+	w.preview = func(at condition, u *unstructured.Unstructured) error {
+		return c.Client.Patch(ctx, u, parsed.with(at), append(slices.Clip(opts), client.DryRunAll)...)
 	}
 	w.send = func(at condition) error {
 		if err := c.Client.Patch(ctx, obj, parsed.with(at), opts...); err != nil {

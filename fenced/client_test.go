@@ -134,12 +134,25 @@ func TestDryRunDoesNotCountAsAStamp(t *testing.T) {
 	wantStale(t, during(api, 1).Delete(t.Context(), newPod()))
 }
 
+var ofDeployment = []metav1.OwnerReference{*metav1.NewControllerRef(&appsv1.Deployment{}, appsv1.SchemeGroupVersion.WithKind("Deployment"))}
+
+func TestOtherObjectsWithTheMarkOfAReplicaSetAreFenced(t *testing.T) {
+	for _, obj := range []client.Object{&appsv1.ReplicaSet{}, &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{OwnerReferences: ofDeployment}}} {
+		obj.SetName("marked")
+		obj.SetAnnotations(map[string]string{"deployment.kubernetes.io/desired-replicas": "1"})
+		api := fake.NewClientBuilder().WithObjects(obj).Build()
+		must.Succeed(t, during(api, 3).Update(t.Context(), obj))
+		wantStale(t, during(api, 2).Update(t.Context(), obj))
+	}
+}
+
 // The Deployment controller would undo a higher stamp, and each of its writes would make the operator write again.
 func TestReplicaSetOfADeploymentKeepsItsStamp(t *testing.T) {
 	api := fake.NewClientBuilder().Build()
 	annotations := stampOf("2", "", `{"":"2"}`)
 	annotations["deployment.kubernetes.io/desired-replicas"] = "1"
 	set := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "set", UID: "uid", Annotations: maps.Clone(annotations)}}
+	set.OwnerReferences = ofDeployment
 	must.Succeed(t, api.Create(t.Context(), set))
 	leader := during(api, 3)
 	must.Succeed(t, leader.Update(t.Context(), set)) // This write reads the stamp, and the next one remembers it.

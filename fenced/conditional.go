@@ -40,16 +40,19 @@ type write struct {
 
 	// send sends the request. The request must fail if the stored object does not have the version of the condition.
 	send func(condition) error
+
+	// preview sends the request as a dry run. It may be nil.
+	preview preview
 }
 
 // stamping says whether a patch of its own stamps the object before the request of a write.
 type stamping int
 
 const (
-	noPatch             stamping = iota // The request changes the stamp itself, or leaves it.
-	patchFirst                          // The request cannot change the stamp.
-	patchFirstIfAllowed                 // The request cannot change the stamp, and is sent even if the patch is forbidden.
-	patchAfterConflict                  // The request can change the stamp unless another field manager owns it.
+	noPatch              stamping = iota // The request changes the stamp itself, or leaves it.
+	patchFirst                           // The request cannot change the stamp.
+	patchFirstIfPossible                 // The request cannot change the stamp, and is sent even if the patch fails.
+	patchAfterConflict                   // The request can change the stamp unless another field manager owns it.
 )
 
 // condition is what the request of a write must be sent with.
@@ -106,6 +109,9 @@ func (c *Client) writeConditional(ctx context.Context, w write) error {
 			break
 		}
 	}
+	if failure == nil && len(w.dryRun) == 0 {
+		c.recordStamp(t, stored.uid)
+	}
 	return failure
 }
 
@@ -118,7 +124,10 @@ func (c *Client) writeAt(ctx context.Context, t term, target *unstructured.Unstr
 	if later > 0 {
 		return stored.version, t.refuse(ctx, target, later)
 	}
-	at := condition{revision: stored, stamp: next, judged: stored.version}
+	at := condition{revision: stored, stamp: c.keys.pick(stored.annotations), judged: stored.version}
+	if !stored.hasCopiedStamp(target.GroupVersionKind().GroupKind()) && !c.skipsStamp(ctx, t, target, w, at) {
+		at.stamp = next
+	}
 	if w.stamping == patchAfterConflict && !at.isStamped() {
 		if err := w.send(at); !apierrors.HasStatusCause(err, metav1.CauseTypeFieldManagerConflict) {
 			return at.version, err
@@ -128,7 +137,12 @@ func (c *Client) writeAt(ctx context.Context, t term, target *unstructured.Unstr
 	if err != nil {
 		return stored.version, err
 	}
-	return at.version, w.send(at)
+	err = w.send(at)
+	isUnchanged := err == nil && w.obj.GetResourceVersion() == at.version
+	if at.version != at.judged && at.uid != "" && !isUnchanged {
+		c.interim.Add(revisionID{at.uid, at.version}, nil)
+	}
+	return at.version, err
 }
 
 // stampFirst stamps the stored object if w needs that, and returns the condition for the request of w.
@@ -142,21 +156,21 @@ func (c *Client) stampFirst(ctx context.Context, target *unstructured.Unstructur
 	switch {
 	case apierrors.IsNotFound(err): // The object was deleted meanwhile, and an apply creates it again.
 		at.revision = revision{version: absent}
-	case apierrors.IsForbidden(err) && w.stamping == patchFirstIfAllowed:
+	case err != nil && !apierrors.IsConflict(err) && w.stamping == patchFirstIfPossible:
 	case err != nil:
 		return at, fmt.Errorf("stamping the object with the epoch: %w", err)
 	case cmp.Or(stamped.GetResourceVersion(), at.version) == at.version: // A dry run has stored nothing.
 		at.stamp = c.keys.pick(at.annotations)
 	default:
 		c.remember(stamped)
-		at.revision = revision{stamped.GetResourceVersion(), stamped.GetAnnotations()}
+		at.revision = revisionOf(stamped)
 	}
 	return at, nil
 }
 
 // writeBlind is for a client that may neither get nor patch the object. It can judge only the object that the caller has passed.
 func (c *Client) writeBlind(ctx context.Context, t term, target *unstructured.Unstructured, w write, unreadable error) error {
-	passed := revision{w.obj.GetResourceVersion(), w.obj.GetAnnotations()}
+	passed := revisionOf(w.obj)
 	last := c.keys.parse(passed.annotations).lastEpoch(t.election)
 	if last > t.epoch {
 		return t.refuse(ctx, target, last)

@@ -33,14 +33,16 @@
 //
 // # What is not fenced
 //
-//   - An object that the successor has not written yet. Evictions and bindings leave no stamp, and neither does a Delete without the
-//     right to patch.
+//   - An object that the successor has not written yet. Evictions and bindings leave no stamp, and neither does a Delete if the
+//     patch of its stamp fails.
+//   - The eviction of an unready Pod under a disruption budget, if the successor writes the Pod during that call. Kubernetes then ignores
+//     the version, and checks only the UID.
 //   - Create of an object that a later leader has deleted, because its stamp was deleted too. If that matters, mark the
 //     object as done instead of deleting it, or keep the epoch in its parent.
 //   - Writes of other elections or shards. Each has its own epoch in the stamp. A context without an election, such as that of a job
 //     or of election.WithEpoch, is compared with all of them.
 //   - Writes of other clients. They can also remove or lower a stamp, as kubectl replace and kubectl rollout undo do. The object is
-//     then unprotected until the leader writes it again.
+//     then unprotected until the leader changes it again.
 //   - The ReplicaSet of a Deployment keeps the stamp that Kubernetes copies from the Deployment, so a write does not raise it.
 //   - Reviews and requests for tokens, which change no object. The Client refuses Create of any subresource that is not named here.
 //

@@ -2,9 +2,10 @@ package fenced
 
 import (
 	"context"
-	"maps"
 	"slices"
+	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -23,6 +24,9 @@ func (c *Client) Get(ctx context.Context, key client.ObjectKey, obj client.Objec
 	if err := c.Client.Get(ctx, key, obj, opts...); err != nil {
 		return err
 	}
+	if err := c.refresh(ctx, obj); err != nil {
+		return err
+	}
 	c.receive(obj)
 	return nil
 }
@@ -35,13 +39,52 @@ func (c *Client) List(ctx context.Context, list client.ObjectList, opts ...clien
 	if slices.Contains(opts, client.ListOption(showStamps{})) || !meta.IsListType(list) {
 		return nil
 	}
-	return meta.EachListItem(list, func(item runtime.Object) error {
-		if obj, ok := item.(metav1.Object); ok {
+	var existing []runtime.Object
+	err := meta.EachListItem(list, func(item runtime.Object) error {
+		if obj, ok := item.(client.Object); ok {
+			if err := c.refresh(ctx, obj); err != nil {
+				return client.IgnoreNotFound(err)
+			}
 			c.receive(obj)
 		}
+		existing = append(existing, item)
 		return nil
 	})
+	if err != nil || len(existing) == meta.LenList(list) {
+		return err
+	}
+	return meta.SetList(list, existing)
 }
+
+// refresh reads obj from the server if it has our stamp, but perhaps not the write that followed. The stamp's patch starts a Reconcile,
+// which would otherwise repeat its work. If the server does not answer, obj stays as the cache has it.
+func (c *Client) refresh(ctx context.Context, obj client.Object) error {
+	id := revisionID{obj.GetUID(), obj.GetResourceVersion()}
+	if _, isInterim := c.interim.Get(id); !isInterim {
+		return nil
+	}
+	stored, err := c.targetOf(obj)
+	if err == nil {
+		ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+		defer cancel()
+		err = c.getUncached(ctx, stored)
+	}
+	switch {
+	case apierrors.IsNotFound(err):
+		return err
+	case err != nil || stored.GetResourceVersion() == id.version: // Another read would not help.
+		c.interim.Remove(id)
+		return nil
+	}
+	if u, ok := obj.(runtime.Unstructured); ok {
+		u.SetUnstructuredContent(stored.Object)
+		return nil
+	}
+	return runtime.DefaultUnstructuredConverter.FromUnstructured(stored.Object, obj)
+}
+
+// refreshTimeout is short, because the caller expects an answer from a cache.
+const refreshTimeout = 2 * time.Second
 
 // showStamps makes List return the stamps. As an option it also reaches a Client that another client wraps.
 type showStamps struct{}
@@ -69,13 +112,6 @@ func (c *Client) receiveReply(obj metav1.Object, at condition) {
 func (c *Client) hide(obj metav1.Object) {
 	if !c.hides || len(c.keys.pick(obj.GetAnnotations())) == 0 {
 		return
-	}
-	if u, ok := obj.(runtime.Unstructured); ok { // With UnsafeDisableDeepCopy, the cache owns these two maps.
-		content := maps.Clone(u.UnstructuredContent())
-		if metadata, ok := content["metadata"].(map[string]any); ok {
-			content["metadata"] = maps.Clone(metadata)
-		}
-		u.SetUnstructuredContent(content)
 	}
 	c.keys.set(obj, nil)
 }

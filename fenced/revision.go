@@ -27,7 +27,25 @@ var errUnreadable = errors.New("the stored epoch cannot be read")
 // revision is a stored object at one resourceVersion. It never changes.
 type revision struct {
 	version     string
-	annotations map[string]string // A remembered revision has only those that judge needs.
+	annotations map[string]string // A remembered revision has only those of the stamp.
+	uid         types.UID
+
+	// isOfDeployment says that a Deployment controls the object, and has marked it as one of its ReplicaSets.
+	isOfDeployment bool
+}
+
+func revisionOf(obj metav1.Object) revision {
+	r := revision{version: obj.GetResourceVersion(), annotations: obj.GetAnnotations(), uid: obj.GetUID()}
+	if r.annotations["deployment.kubernetes.io/desired-replicas"] != "" {
+		owner := metav1.GetControllerOfNoCopy(obj)
+		r.isOfDeployment = owner != nil && owner.APIVersion == "apps/v1" && owner.Kind == "Deployment"
+	}
+	return r
+}
+
+// hasCopiedStamp reports whether the Deployment controller copies the stamp of a Deployment to this object, and would undo any other.
+func (r revision) hasCopiedStamp(kind schema.GroupKind) bool {
+	return r.isOfDeployment && kind == schema.GroupKind{Group: "apps", Kind: "ReplicaSet"}
 }
 
 type revisionID struct {
@@ -38,15 +56,12 @@ type revisionID struct {
 // remember notes an object as the server or a cache has returned it. A cache may drop annotations, so an object without a stamp proves
 // nothing.
 func (c *Client) remember(obj metav1.Object) {
-	id, annotations := revisionID{obj.GetUID(), obj.GetResourceVersion()}, obj.GetAnnotations()
-	if id.uid == "" || id.version == "" || annotations[c.keys.epoch] == "" {
+	r := revisionOf(obj)
+	if r.uid == "" || r.version == "" || r.annotations[c.keys.epoch] == "" {
 		return
 	}
-	kept := c.keys.pick(annotations)
-	if mark, ok := annotations[replicaSetMark]; ok {
-		kept[replicaSetMark] = mark
-	}
-	c.revisions.Add(id, revision{id.version, kept})
+	r.annotations = c.keys.pick(r.annotations)
+	c.revisions.Add(revisionID{r.uid, r.version}, r)
 }
 
 func (c *Client) recall(id revisionID) (revision, bool) {
@@ -72,19 +87,22 @@ func (c *Client) read(ctx context.Context, target *unstructured.Unstructured) (r
 		return revision{}, err
 	}
 	c.remember(stored)
-	return revision{stored.GetResourceVersion(), stored.GetAnnotations()}, nil
+	return revisionOf(stored), nil
 }
 
 // getUncached reads obj from the server. Get may ask a cache, but the Get of a subresource never does, and the subresource without a
 // name is the object itself.
 func (c *Client) getUncached(ctx context.Context, obj *unstructured.Unstructured) error {
 	err := c.Client.SubResource("").Get(ctx, obj, obj)
-	var ofServer apierrors.APIStatus
-	var ofNetwork *url.Error
-	if err == nil || errors.As(err, &ofServer) || errors.As(err, &ofNetwork) {
+	if err == nil || isOfRequest(err) {
 		return err
 	}
 	return c.Client.Get(ctx, client.ObjectKeyFromObject(obj), obj) // A fake client does not know that subresource.
+}
+
+// isOfRequest reports whether an error comes from the server or the network, and not from a cache or a fake.
+func isOfRequest(err error) bool {
+	return errors.As(err, new(apierrors.APIStatus)) || errors.As(err, new(*url.Error))
 }
 
 // targetOf returns an object that has only the kind, the namespace and the name of obj.

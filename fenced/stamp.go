@@ -19,10 +19,6 @@ const (
 	// inherited ends the record of an epoch that a client wrote without a record, as those before stored format 15 do. The policy takes
 	// a lower epoch with an exact record for a rollback. Without this mark, it would let that client's late writes pass too.
 	inherited = "*"
-
-	// replicaSetMark is on each ReplicaSet of a Deployment. The Deployment controller copies the stamp of the Deployment to such a
-	// ReplicaSet, and would undo every other stamp.
-	replicaSetMark = "deployment.kubernetes.io/desired-replicas"
 )
 
 // stamp says which terms have written an object. Its stored form is in
@@ -90,9 +86,6 @@ func (k keys) judge(stored map[string]string, t term) (next map[string]string, l
 	if last := s.lastEpoch(t.election); last > t.epoch {
 		return nil, last
 	}
-	if stored[replicaSetMark] != "" {
-		return k.pick(stored), 0
-	}
 	return k.format(s.after(t)), 0
 }
 
@@ -136,7 +129,8 @@ func (k keys) pick(annotations map[string]string) map[string]string {
 // set replaces the stamp of obj, and nil removes it. The former map of annotations stays as it is, because a cache may own it.
 func (k keys) set(obj metav1.Object, stamp map[string]string) {
 	annotations := map[string]string{}
-	maps.Copy(annotations, obj.GetAnnotations())
+	given, _ := annotationsOf(obj) // Each write has checked them.
+	maps.Copy(annotations, given)
 	for key := range k.pick(annotations) {
 		delete(annotations, key)
 	}
@@ -144,5 +138,6 @@ func (k keys) set(obj metav1.Object, stamp map[string]string) {
 	if len(annotations) == 0 {
 		annotations = nil
 	}
+	detach(obj)
 	obj.SetAnnotations(annotations)
 }

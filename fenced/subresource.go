@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -56,14 +57,21 @@ func (s *subResource) Create(ctx context.Context, obj, body client.Object, opts 
 	// An eviction with an outdated version would use up the disruption budget before it fails, so the Pod is always read.
 	w := write{obj: obj, needsRead: true}
 	w.version, _, _ = unstructured.NestedString(fields, versionField...)
+	uidField := append(slices.Clone(versionField[:len(versionField)-1]), "uid")
+	givenUID, _, _ := unstructured.NestedString(fields, uidField...)
 	w.send = func(at condition) error {
 		if err := unstructured.SetNestedField(fields, at.version, versionField...); err != nil {
+			return err
+		}
+		// Kubernetes ignores the version when it evicts an unready Pod under a disruption budget. The UID at least spares a new Pod.
+		if err := unstructured.SetNestedField(fields, cmp.Or(givenUID, string(at.uid), absent), uidField...); err != nil {
 			return err
 		}
 		conditional := body.DeepCopyObject().(client.Object)
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields, conditional); err != nil {
 			return err
 		}
+		s.of.keys.set(conditional, nil) // The server copies the annotations of a binding to the Pod.
 		return s.SubResourceClient.Create(ctx, obj, conditional, opts...)
 	}
 	return s.of.writeConditional(ctx, w)
@@ -73,8 +81,19 @@ func (s *subResource) Create(ctx context.Context, obj, body client.Object, opts 
 func (s *subResource) Update(ctx context.Context, obj client.Object, opts ...client.SubResourceUpdateOption) error {
 	o := new(client.SubResourceUpdateOptions).ApplyOptions(opts)
 	body := cmp.Or(o.SubResourceBody, obj)
+	if _, err := annotationsOf(body); err != nil {
+		return err
+	}
 	w := write{obj: obj, version: body.GetResourceVersion(), dryRun: o.DryRun, stamping: patchFirst}
+	if o.SubResourceBody == nil {
+		w.preview = previewOf(s.of.keys, obj, func(u *unstructured.Unstructured) error {
+			return s.SubResourceClient.Update(ctx, u, append(slices.Clip(opts), client.DryRunAll)...)
+		})
+	}
 	w.send = func(at condition) error {
+		if err := s.of.checkMissingVersion(w, at); err != nil {
+			return err
+		}
 		return s.of.sendObject(body, at, func() error { return s.SubResourceClient.Update(ctx, obj, opts...) })
 	}
 	return s.of.writeConditional(ctx, w)
@@ -91,6 +110,11 @@ func (s *subResource) Patch(ctx context.Context, obj client.Object, patch client
 	w := parsed.describe()
 	w.obj, w.dryRun = obj, o.AsPatchOptions().DryRun
 	w.stamping, w.hasEpoch = patchFirst, false
+	if o.SubResourceBody == nil {
+		w.preview = func(at condition, u *unstructured.Unstructured) error {
+			return s.SubResourceClient.Patch(ctx, u, parsed.with(at), append(slices.Clip(opts), client.DryRunAll)...)
+		}
+	}
 	w.send = func(at condition) error {
 		if err := s.SubResourceClient.Patch(ctx, obj, parsed.with(at), opts...); err != nil {
 			return err
@@ -114,6 +138,13 @@ func (s *subResource) Apply(ctx context.Context, obj runtime.ApplyConfiguration,
 	}
 	body := &unstructured.Unstructured{Object: fields}
 	w := write{obj: given, version: body.GetResourceVersion(), dryRun: o.DryRun, stamping: patchFirst}
+	if o.SubResourceBody == nil {
+		dryRun := *o
+		dryRun.DryRun = []string{metav1.DryRunAll}
+		w.preview = previewOf(s.of.keys, obj, func(u *unstructured.Unstructured) error {
+			return s.SubResourceClient.Apply(ctx, client.ApplyConfigurationFromUnstructured(u), &dryRun)
+		})
+	}
 	w.send = func(at condition) error {
 		conditional := body.DeepCopy()
 		s.of.keys.set(conditional, at.stamp)

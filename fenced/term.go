@@ -39,7 +39,8 @@ func (c *Client) termOf(ctx context.Context) (term, error) {
 func (t term) refuse(ctx context.Context, target *unstructured.Unstructured, later uint64) error {
 	reason := fmt.Errorf("epoch %d is stale: epoch %d has written", t.epoch, later)
 	forbidden := apierrors.NewForbidden(resourceOf(target), target.GetName(), reason)
-	return fmt.Errorf("%w: %w%s", forbidden, ErrStale, t.makeWay(ctx, later))
+	consequence := t.makeWay(ctx, later)
+	return fmt.Errorf("%w: %w%s", forbidden, ErrStale, consequence)
 }
 
 // makeWay ends the term if it still has its lease, and returns the end of an error's text. No later leader exists then, so the later

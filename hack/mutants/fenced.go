@@ -27,6 +27,9 @@ var fencedMutants = []mutant{
 	{"a fence trusts the reply of a dry run", "fenced.TestDryRunDoesNotCountAsAStamp", "fenced/read.go", []string{
 		"case at.version != \"\" && at.version != version:",
 		"default:"}},
+	{"any object with the mark of a ReplicaSet keeps its stamp", "fenced.TestOtherObjectsWithTheMarkOfAReplicaSetAreFenced", "fenced/revision.go", []string{
+		"r.isOfDeployment && kind",
+		"r.isOfDeployment || kind"}},
 
 	// The condition.
 	{"a fenced update has no condition", overtaken, "fenced/client.go", []string{

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ndyakov/go-redlock/election"
@@ -74,7 +75,11 @@ func tapped(api client.Client, before func(*http.Request)) client.Client {
 }
 
 // outcome is all that a caller and the cluster see of a write, apart from the stored stamp.
-type outcome struct{ failure, handedBack, stored string }
+type outcome struct {
+	failure, stored string
+	handedBack      string // This is the argument after the call, also after a failure.
+	shared          string // This is a copy of an unstructured argument, which shares its maps.
+}
 
 // sameInAnyNamespace returns obj without the fields in which two equal objects differ.
 func sameInAnyNamespace(obj client.Object) string {
@@ -98,6 +103,7 @@ type writtenObject struct {
 	name      string
 	wrap      func(client.Client) client.Client
 	fence     fenced.Fence
+	cache     cache.Cache // If it is set, the client reads from it, and the object is unstructured.
 }
 
 // write calls the verb as a new process does that has just read the object. The epoch of the last write is before, or 0 if no
@@ -115,17 +121,29 @@ func (o writtenObject) write(n, epoch, before int) (_ outcome, storedEpoch strin
 		}
 		must.Succeed(t, client.IgnoreAlreadyExists(creator.Create(inEpoch(t, before), o.verb.object(o.namespace, name))))
 	}
-	w := &writing{o.wrap(tapped(o.api, func(*http.Request) { requests++ })), obj, int32(n)}
+	options := client.Options{Mapper: o.api.RESTMapper()}
+	if o.cache != nil {
+		options.Cache, obj = &client.CacheOptions{Reader: o.cache, Unstructured: true}, asUnstructured(o.api, obj)
+		awaitCache(t, o.api, o.cache, obj)
+	}
+	w := &writing{o.wrap(must.Get(client.New(tappedConfig(func(*http.Request) { requests++ }), options))), obj, int32(n)}
 	must.Succeed(t, client.IgnoreNotFound(w.Get(t.Context(), client.ObjectKeyFromObject(obj), obj)))
 
 	requests = 0
 	var result outcome
+	var shared unstructured.Unstructured
+	if u, ok := obj.(*unstructured.Unstructured); ok {
+		shared = *u
+	}
 	if err := o.verb.write(inEpoch(t, epoch), w); (err != nil) != o.verb.is(fails) {
 		t.Errorf("write %d: the error is %v", n, err)
 	} else if err != nil {
 		result.failure = string(apierrors.ReasonForError(err))
 	}
 	result.handedBack = sameInAnyNamespace(w.obj)
+	if shared.Object != nil {
+		result.shared = sameInAnyNamespace(&shared)
+	}
 
 	stored := o.verb.object(o.namespace, name)
 	err := o.api.Get(t.Context(), client.ObjectKeyFromObject(stored), stored)
@@ -144,34 +162,45 @@ func (o writtenObject) write(n, epoch, before int) (_ outcome, storedEpoch strin
 	return result, storedEpoch, requests
 }
 
-// Each verb is called twice in each of three terms. The first term finds an object without a stamp.
 func TestEveryVerbWorksAsWithThePlainClient(t *testing.T) {
 	withAndWithoutPolicy(t, func(t *testing.T, fence fenced.Fence, api client.Client, namespace string) {
-		_, control := newNamespace(t)
-		for i, v := range verbs {
-			t.Run(v.name, func(t *testing.T) {
-				name := fmt.Sprint("verb-", i)
-				byPlain := writtenObject{t, v, api, control, name, func(c client.Client) client.Client { return c }, fence}
-				byFenced := writtenObject{t, v, api, namespace, name, func(c client.Client) client.Client { return fencing(fence, c) }, fence}
-				for n := 2; n < 8; n++ {
-					epoch, before := n/2, (n-1)/2
-					want, _, plainRequests := byPlain.write(n, epoch, before)
-					got, storedEpoch, requests := byFenced.write(n, epoch, before)
-					if got != want {
-						t.Errorf("write %d:\nfenced: %+v\nplain:  %+v", n, got, want)
-					}
-					wantEpoch := epoch
-					if v.is(stampsNone) {
-						wantEpoch = before
-					}
-					if storedEpoch != "gone" && storedEpoch != strings.TrimPrefix(fmt.Sprint(wantEpoch), "0") {
-						t.Errorf("write %d leaves epoch %q, want %d", n, storedEpoch, wantEpoch)
-					}
-					if before > 0 && (requests != v.requests[n%2] || plainRequests != 1) {
-						t.Errorf("write %d takes %d requests and %d without a fence, want %d and 1", n, requests, plainRequests, v.requests[n%2])
-					}
-				}
-			})
-		}
+		compareVerbs(t, fence, api, namespace, nil)
 	})
+}
+
+func TestEveryVerbWorksWithUnstructuredObjectsFromACache(t *testing.T) {
+	t.Parallel()
+	api, namespace := newNamespace(t)
+	newWidget(t, api, namespace)
+	compareVerbs(t, withoutPolicy, api, namespace, startCache(t, cache.Options{}))
+}
+
+// compareVerbs calls each verb twice in each of three terms. The first term finds an object without a stamp. The cache may be nil.
+func compareVerbs(t *testing.T, fence fenced.Fence, api client.Client, namespace string, cached cache.Cache) {
+	_, control := newNamespace(t)
+	for i, v := range verbs {
+		t.Run(v.name, func(t *testing.T) {
+			name := fmt.Sprint("verb-", i)
+			byPlain := writtenObject{t, v, api, control, name, func(c client.Client) client.Client { return c }, fence, cached}
+			byFenced := writtenObject{t, v, api, namespace, name, func(c client.Client) client.Client { return fencing(fence, c) }, fence, cached}
+			for n := 2; n < 8; n++ {
+				epoch, before := n/2, (n-1)/2
+				want, _, plainRequests := byPlain.write(n, epoch, before)
+				got, storedEpoch, requests := byFenced.write(n, epoch, before)
+				if got != want {
+					t.Errorf("write %d:\nfenced: %+v\nplain:  %+v", n, got, want)
+				}
+				wantEpoch := epoch
+				if v.is(stampsNone) {
+					wantEpoch = before
+				}
+				if storedEpoch != "gone" && storedEpoch != strings.TrimPrefix(fmt.Sprint(wantEpoch), "0") {
+					t.Errorf("write %d leaves epoch %q, want %d", n, storedEpoch, wantEpoch)
+				}
+				if before > 0 && (requests != v.requests[n%2] || plainRequests != 1) {
+					t.Errorf("write %d takes %d requests and %d without a fence, want %d and 1", n, requests, plainRequests, v.requests[n%2])
+				}
+			}
+		})
+	}
 }

@@ -62,6 +62,13 @@ var verbs = []verb{
 	{"Update of a custom resource without a version", [2]int{3, 3}, changesNothing | fails, aWidget, updateAtVersion("")},
 	{"Update of an outdated version", [2]int{1, 1}, changesNothing | fails, aDeployment, updateAtVersion("1")},
 
+	{"Update with a number as an annotation", [2]int{0, 0}, changesNothing | fails, aWidget, func(ctx context.Context, w *writing) error {
+		return w.Update(ctx, w.withNumberAsAnnotation())
+	}},
+	{"Create with a number as an annotation", [2]int{0, 0}, findsNone | fails, aWidget, func(ctx context.Context, w *writing) error {
+		return w.Create(ctx, w.withNumberAsAnnotation())
+	}},
+
 	{"merge patch", [2]int{1, 1}, 0, aDeployment, patchLabel},
 	{"merge patch of an unstructured object", [2]int{1, 1}, 0, aWidget, patchLabel},
 	{"merge patch of a missing object", [2]int{2, 2}, findsNone | fails, aDeployment, patchLabel},
@@ -71,7 +78,7 @@ var verbs = []verb{
 	}},
 	{"merge patch of metadata only", [2]int{1, 1}, 0, aDeployment, func(ctx context.Context, w *writing) error {
 		kind := metav1.TypeMeta{APIVersion: "apps/v1", Kind: "Deployment"}
-		w.obj = &metav1.PartialObjectMetadata{TypeMeta: kind, ObjectMeta: w.obj.(*appsv1.Deployment).ObjectMeta}
+		w.obj = &metav1.PartialObjectMetadata{TypeMeta: kind, ObjectMeta: w.deployment().ObjectMeta}
 		return patchLabel(ctx, w)
 	}},
 	{"merge patch with a lock", [2]int{1, 1}, hasVersion, aDeployment, func(ctx context.Context, w *writing) error {
@@ -87,8 +94,8 @@ var verbs = []verb{
 		return w.Patch(ctx, w.obj, patch)
 	}},
 	{"strategic merge patch", [2]int{1, 1}, 0, aDeployment, func(ctx context.Context, w *writing) error {
-		patch := client.StrategicMergeFrom(w.copy())
-		w.obj.(*appsv1.Deployment).Spec.Template.Spec.Containers[0].Image = w.value()
+		patch := client.StrategicMergeFrom(w.deployment().DeepCopy())
+		w.deployment().Spec.Template.Spec.Containers[0].Image = w.value()
 		return w.Patch(ctx, w.obj, patch)
 	}},
 
@@ -125,6 +132,8 @@ var verbs = []verb{
 	{"status Update", [2]int{2, 1}, hasVersion, aDeployment, updateStatus()},
 	{"status Update of a custom resource", [2]int{2, 1}, hasVersion, aWidget, updateStatus()},
 	{"status Update as a dry run", [2]int{2, 1}, changesNothing | hasVersion, aDeployment, updateStatus(client.DryRunAll)},
+	{"status Update without a version", [2]int{4, 3}, 0, aDeployment, updateStatusWithoutVersion},
+	{"status Update of a custom resource without a version", [2]int{4, 3}, fails, aWidget, updateStatusWithoutVersion},
 	{"status patch", [2]int{2, 1}, 0, aDeployment, patchStatus},
 	{"status patch of a custom resource", [2]int{2, 1}, 0, aWidget, patchStatus},
 	{"status JSON patch", [2]int{2, 1}, 0, aDeployment, func(ctx context.Context, w *writing) error {
@@ -161,13 +170,18 @@ var verbs = []verb{
 	}},
 
 	{"eviction", [2]int{2, 2}, usesUp, aPod, func(ctx context.Context, w *writing) error {
-		return w.SubResource("eviction").Create(ctx, w.obj, &policyv1.Eviction{})
+		return w.SubResource("eviction").Create(ctx, w.typed(), &policyv1.Eviction{})
 	}},
 	{"binding", [2]int{2, 2}, usesUp | stampsNone, aPod, func(ctx context.Context, w *writing) error {
-		return w.SubResource("binding").Create(ctx, w.obj, &corev1.Binding{Target: corev1.ObjectReference{Name: "node"}})
+		return w.SubResource("binding").Create(ctx, w.typed(), &corev1.Binding{Target: corev1.ObjectReference{Name: "node"}})
+	}},
+	{"Create of a Binding", [2]int{2, 2}, usesUp | stampsNone, aPod, func(ctx context.Context, w *writing) error {
+		pod := metav1.ObjectMeta{Namespace: w.obj.GetNamespace(), Name: w.obj.GetName()}
+		w.obj = &corev1.Binding{ObjectMeta: pod, Target: corev1.ObjectReference{Name: "node"}}
+		return w.Create(ctx, w.obj)
 	}},
 	{"token", [2]int{1, 1}, changesNothing | isNotFenced, aServiceAccount, func(ctx context.Context, w *writing) error {
-		return w.SubResource("token").Create(ctx, w.obj, &authenticationv1.TokenRequest{})
+		return w.SubResource("token").Create(ctx, w.typed(), &authenticationv1.TokenRequest{})
 	}},
 }
 

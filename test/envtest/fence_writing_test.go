@@ -72,6 +72,21 @@ func aServiceAccount() client.Object { return &corev1.ServiceAccount{} }
 func (w *writing) value() string       { return fmt.Sprint(w.n) }
 func (w *writing) copy() client.Object { return w.obj.DeepCopyObject().(client.Object) }
 
+// typed makes the object a Go struct, for a verb that the plain client offers only for those.
+func (w *writing) typed() client.Object {
+	if u, ok := w.obj.(*unstructured.Unstructured); ok {
+		w.obj = must.Get(w.Scheme().ConvertToVersion(u, u.GroupVersionKind().GroupVersion())).(client.Object)
+	}
+	return w.obj
+}
+
+func (w *writing) deployment() *appsv1.Deployment { return w.typed().(*appsv1.Deployment) }
+
+func (w *writing) withNumberAsAnnotation() client.Object {
+	_ = unstructured.SetNestedField(w.obj.(*unstructured.Unstructured).Object, int64(80), "metadata", "annotations", "port")
+	return w.obj
+}
+
 func (w *writing) labelled() client.Object {
 	labels := map[string]string{}
 	maps.Copy(labels, w.obj.GetLabels())
@@ -83,6 +98,8 @@ func (w *writing) labelled() client.Object {
 func (w *writing) withStatus() client.Object {
 	if d, ok := w.obj.(*appsv1.Deployment); ok {
 		d.Status.ObservedGeneration = int64(w.n)
+	} else if u := w.obj.(*unstructured.Unstructured); u.GetKind() == "Deployment" {
+		u.Object["status"] = map[string]any{"observedGeneration": int64(w.n)}
 	} else {
 		w.obj.(*unstructured.Unstructured).Object["status"] = map[string]any{"phase": w.value()}
 	}
@@ -91,7 +108,8 @@ func (w *writing) withStatus() client.Object {
 
 // answeredBy returns the object, and takes body as what the client hands back.
 func (w *writing) answeredBy(body client.Object) (obj client.Object) {
-	obj, w.obj = w.obj, body
+	obj = w.typed()
+	w.obj = body
 	return obj
 }
 
@@ -152,6 +170,11 @@ func applyWidget(opts ...client.ApplyOption) func(context.Context, *writing) err
 
 func updateStatus(opts ...client.SubResourceUpdateOption) func(context.Context, *writing) error {
 	return func(ctx context.Context, w *writing) error { return w.Status().Update(ctx, w.withStatus(), opts...) }
+}
+
+func updateStatusWithoutVersion(ctx context.Context, w *writing) error {
+	w.obj.SetResourceVersion("")
+	return updateStatus()(ctx, w)
 }
 
 func patchStatus(ctx context.Context, w *writing) error {
