@@ -36,7 +36,7 @@
 // repeated every 500ms, however many they are.
 //
 // If a connection serves no request for 10s, it is closed, and so are those of all informers. The clients then connect again, and may
-// reach a server that works. Nothing is closed if the server's address has a path, because other clusters then share the connection.
+// reach a server that works. Nothing is closed while this process uses another cluster behind the same host, if that has Enable too.
 package apiwait
 
 import (

@@ -10,9 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
-	"net/url"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -94,12 +92,6 @@ func (m *Monitor) HasWatched() bool {
 	return m.lastWatch != nil
 }
 
-// RecordAddress tells m the address of its server. One with a path leads to a gateway, whose connections the clients of other clusters
-// share. So m never closes them.
-func (m *Monitor) RecordAddress(server *url.URL) {
-	m.update(func() { m.isBehindGateway = strings.Trim(server.Path, "/") != "" })
-}
-
 // reconnectIfDue closes a connection that serves nothing. HTTP/2 would keep it open for as long as the server answers pings. The
 // connections of all watches are closed with it, because one that is full of watches carries no request that could fail.
 func (m *Monitor) reconnectIfDue() {
@@ -112,7 +104,6 @@ func (m *Monitor) reconnectIfDue() {
 			delete(m.suspects, conn)
 		}
 	}
-	isShared := m.isBehindGateway
 	if len(overdue) > 0 {
 		others = slices.Collect(maps.Keys(m.suspects))
 		for w := range m.watches {
@@ -122,7 +113,7 @@ func (m *Monitor) reconnectIfDue() {
 	log := m.logger()
 	m.mu.Unlock()
 
-	if !isShared && closeAll(overdue) {
+	if len(overdue) > 0 && !m.sharesHost() && closeAll(overdue) {
 		closeAll(others)
 		m.update(func() { m.history.silence.reconnects++ })
 		log("Connecting to the API server again: it serves no request on the open connection", "after", patience.Round(time.Second).String())

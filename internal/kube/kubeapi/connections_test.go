@@ -3,6 +3,7 @@ package kubeapi
 import (
 	"context"
 	"net/http"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+	"github.com/go-logr/logr/funcr"
 	"k8s.io/client-go/rest"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
@@ -76,7 +78,7 @@ func TestClusterThatFailsLeavesTheOthersOfItsGatewayAlone(t *testing.T) {
 			})
 			enter := func(path string) (*Monitor, *atomic.Int32) {
 				cluster := rest.CopyConfig(gateway)
-				cluster.Host += path
+				cluster.Host = "http://gateway" + path
 				return Install(cluster, true, logr.Discard().Info), openWatches(t, cluster, 1)
 			}
 			healthy, ended := enter("/clusters/healthy")
@@ -90,6 +92,40 @@ func TestClusterThatFailsLeavesTheOthersOfItsGatewayAlone(t *testing.T) {
 			must.Succeed(t, healthy.Check(t.Context()))
 		})
 	}
+}
+
+func TestConnectionToAGatewayIsReplacedIfNoOtherClusterUsesIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+		unused := rest.CopyConfig(cluster)
+		cluster.Host, unused.Host = "http://rancher/clusters/only", "http://rancher/clusters/unused"
+		defer runtime.KeepAlive(Install(unused, true, logr.Discard().Info))
+		m := Install(cluster, true, logr.Discard().Info)
+		ended := openWatches(t, cluster, 1)
+		if time.Sleep(11 * time.Second); ended.Load() != 1 {
+			t.Error("after 11s the watch still has the connection that hangs")
+		}
+		must.Succeed(t, m.Check(t.Context()))
+	})
+}
+
+func TestFailingLivezWithoutAnInformerIsLoggedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := listen(t, func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/livez" {
+				w.WriteHeader(http.StatusInternalServerError)
+			}
+		})
+		var lines atomic.Int32
+		m := Install(cluster, true, funcr.New(func(_, line string) { lines.Add(int32(strings.Count(line, "fails /livez"))) }, funcr.Options{}).Info)
+		for range 10 {
+			must.Succeed(t, m.Check(t.Context()))
+			time.Sleep(time.Minute)
+		}
+		if lines.Load() != 1 {
+			t.Errorf("%d lines name /livez", lines.Load())
+		}
+	})
 }
 
 func TestConnectionThatAnswers429StaysOpen(t *testing.T) {

@@ -65,6 +65,8 @@ type livez struct {
 
 	// authorization is the header of the latest probe. That of a watch may have a token that has been replaced since.
 	authorization atomic.Pointer[string]
+
+	logsBlindSpot sync.Once
 }
 
 // probe believes a bad answer of /livez only if a read fails too. /livez also fails if etcd needs more than 2s, or if only the etcd
@@ -80,6 +82,12 @@ func (l *livez) probe(ctx context.Context) {
 	defer cancel()
 	err := l.get(ctx, "livez")
 	if isAnswer(err) && outcomeOf(err) >= untrusted && outcomeOf(l.read(ctx)) == served {
+		if !m.HasWatched() {
+			l.logsBlindSpot.Do(func() {
+				m.log("The API server fails /livez but still answers; without a Lease or an informer, this process cannot tell whether "+
+					"it has lost etcd, and works on", "reason", err.Error())
+			})
+		}
 		err = nil
 	}
 	if ctx.Err() == nil {

@@ -34,9 +34,6 @@ type Monitor struct {
 	// suspects has the connections of our own requests since the last answer, each with the time of its first such request.
 	suspects map[net.Conn]time.Time
 
-	// isBehindGateway says that other clusters may share those connections.
-	isBehindGateway bool
-
 	watches   map[*openWatch]struct{}
 	lastWatch *openWatch // It may have ended.
 }
