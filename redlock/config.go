@@ -33,7 +33,7 @@ type Config struct {
 	// And after a slow answer, commands get five times as long as that one took, up to 20 OperationTimeouts. Extend never gets
 	// this extra time. TryLock, Lock and Unlock get it only with WithLockDelay.
 	//
-	// The release of an election or a job waits at least 2.5s, or a third of its lease if that is shorter.
+	// For the release of an election or a job, the timeout is at least 2.5s, or a third of the lease if that is shorter.
 	OperationTimeout time.Duration
 
 	// RestartGuard makes an acquisition ignore the grant of a node that has been up for less than the TTL of the lease.

@@ -98,11 +98,10 @@ type process struct {
 	cancel   context.CancelFunc
 	exited   chan struct{}
 
-	manager   *redlock.Manager
-	toRedis   *bubble.Link
-	lacksAPI  atomic.Bool
-	linkHangs atomic.Bool
-	requests  atomic.Int64
+	manager  *redlock.Manager
+	toRedis  *bubble.Link
+	lacksAPI atomic.Bool
+	requests atomic.Int64
 
 	mu  sync.Mutex
 	log strings.Builder
@@ -187,9 +186,6 @@ func (p *process) fate(leaseserver.Request) leaseserver.Fate {
 	p.requests.Add(1)
 	if p.lacksAPI.Load() {
 		return leaseserver.Fate{Refusal: errors.New("connection refused")}
-	}
-	if p.linkHangs.Load() {
-		return leaseserver.Fate{RequestDelay: 50 * time.Second, Refusal: errors.New("connection timed out")}
 	}
 	return leaseserver.Fate{AnswerDelay: 2 * time.Millisecond}
 }
