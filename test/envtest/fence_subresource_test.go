@@ -156,11 +156,13 @@ func TestFenceKeepsEpochsFromStatusUpdates(t *testing.T) {
 	if err := during(t, api, 2).Update(t.Context(), d); err != nil {
 		t.Fatal(err)
 	}
-	for epoch, reason := range map[string]string{"1": "epoch 1 is stale", "2": ""} {
-		update := d.DeepCopyObject().(client.Object)
-		update.SetAnnotations(map[string]string{fenced.DefaultAnnotation: epoch})
-		checkRefused(t, api.Status().Update(t.Context(), update), reason)
+	updateStatus := func(epoch string) error {
+		d.SetAnnotations(map[string]string{fenced.DefaultAnnotation: epoch})
+		return api.Status().Update(t.Context(), d) // d gets the new resourceVersion.
 	}
+	checkRefused(t, updateStatus("1"), "epoch 1 is stale")
+	checkRefused(t, updateStatus("2"), "")
+	checkRefused(t, updateStatus("1"), "epoch 1 is stale")
 }
 
 // A scale has the resourceVersion of its object.
