@@ -10,28 +10,28 @@ import (
 	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
-// Suspend lets all replicas skip the ticks of a job until Resume. They do not count as missed. A run that has begun ends normally.
-// Redis keeps the suspension, so one call on any Scheduler of the namespace is enough. For a field of a resource, use Job.Suspend.
+// Suspend makes all replicas skip a job's ticks until Resume. Skipped ticks do not count as missed. A run in progress finishes normally.
+// Redis stores the suspension, so one call on any Scheduler in the namespace is enough. To mirror a resource field, use Job.Suspend.
 func (s *Scheduler) Suspend(ctx context.Context, name string) error {
 	return s.request(ctx, "suspend", name, runs.Suspend)
 }
 
-// Resume ends a Suspend, but not Job.Suspend. The job goes on with its next tick.
+// Resume undoes Suspend, but not Job.Suspend. The job continues with its next tick.
 func (s *Scheduler) Resume(ctx context.Context, name string) error {
 	return s.request(ctx, "resume", name, runs.Resume)
 }
 
-// Trigger lets one replica run a job now, or when the run in progress has ended, even if the job is suspended. It does not wait for
-// that. The run gets the time of the call as its tick, and moves no other tick. Several calls before it begins give one run.
+// Trigger makes one replica run a job now, or when the run in progress has ended, even if the job is suspended. It does not wait for the
+// run. The run gets the time of the call as its tick, and moves no other tick. Several calls before the run starts result in one run.
 func (s *Scheduler) Trigger(ctx context.Context, name string) error {
 	return s.request(ctx, "trigger", name, runs.Trigger)
 }
 
-// ErrStopped is the cause with which the context of a run ends after Stop.
+// ErrStopped is the cause of a run's context cancellation after Stop.
 var ErrStopped = runs.ErrStopped
 
-// Stop ends the run that is in progress, on whichever replica. The run counts as Cancelled, and is neither taken over nor retried.
-// Stop also withdraws a retry or a trigger that waits. Later ticks run as usual. It does not wait for the end of the run.
+// Stop cancels the run in progress, on any replica, without waiting for it to return. The run counts as Cancelled, and is neither taken
+// over nor retried. Stop also cancels a pending retry or trigger. Later ticks run as usual.
 func (s *Scheduler) Stop(ctx context.Context, name string) error {
 	return s.request(ctx, "stop", name, runs.Stop)
 }
@@ -65,17 +65,17 @@ func (s *Scheduler) checkIsStored(ctx context.Context, keys candidate.Keys) erro
 	}
 }
 
-// ErrRunning is the error of Forget while a replica runs the job.
+// ErrRunning is returned by Forget while a replica is running the job.
 var ErrRunning = runs.ErrRunning
 
-// Forget is Remove, and also deletes the job's last run, its history, and any suspension or trigger from Redis. Three small keys
-// stay: :fence and :term keep the fencing tokens growing if the name comes back, and :last-run says that the job was forgotten.
-// With Redlock, a node that is late or away may keep the other keys too. The next job with this name ignores them.
+// Forget is like Remove, but also deletes the job's last run, its history, and any suspension or trigger from Redis. Three small keys
+// remain: :fence and :term keep the fencing tokens increasing if the name is reused, and :last-run records that the job was forgotten. With
+// Redlock, a slow or unavailable node may keep the other keys too. The next job with this name ignores them.
 //
-// If the job has a Since, the other replicas end it too. Otherwise call Forget on every replica, because a replica that still has
-// the job begins it anew. The command redlock forget never ends a job: all replicas that have it begin it anew, even with a Since.
+// If the job has a Since, the other replicas end it too. Otherwise call Forget on every replica, because a replica that still has the job
+// recreates it. The redlock forget command never ends a job: all replicas that have it recreate it, even with a Since.
 //
-// While a replica runs the job, the error is ErrRunning. Call Forget again later, as after any other error. Stop ends the run sooner.
+// Forget returns ErrRunning while a replica is running the job. Retry later, as after any other error. Stop ends the run sooner.
 func (s *Scheduler) Forget(ctx context.Context, name string) error {
 	_, err := candidate.NewKeys(s.cfg.Namespace, name)
 	if err == nil {

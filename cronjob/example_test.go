@@ -41,7 +41,7 @@ func Example() {
 		Name:     "invoices",
 		Schedule: cronjob.Every(time.Second), // or a cron expression: see Parse
 		Run: func(_ context.Context, scheduled time.Time, fence uint64) error {
-			// A real job sends fence with every write, so that its database can refuse an earlier run.
+			// A real job sends fence with every write, so that its database can reject an earlier run.
 			select {
 			case ticks <- scheduled:
 			case <-ctx.Done():

@@ -88,9 +88,9 @@ func (w *worker) explain(ctx context.Context, err error) runs.Problem {
 	case candidate.IsContended(err):
 		return w.findOtherHolder(ctx)
 	case candidate.IsOfFenceFloor(err):
-		return runs.Problem{Reason: runs.ReasonFenceFloor, Text: "Config.FenceFloor fails: the log has its error"}
+		return runs.Problem{Reason: runs.ReasonFenceFloor, Text: "Config.FenceFloor fails: see the log for the error"}
 	default:
-		return runs.Problem{Reason: runs.ReasonRedis, Text: "Redis is away or refuses the job: the log has its error"}
+		return runs.Problem{Reason: runs.ReasonRedis, Text: "Redis is unavailable or rejects the job: see the log for the error"}
 	}
 }
 

@@ -13,13 +13,13 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
-// Parse reads a schedule as a Kubernetes CronJob does: five fields (minute, hour, day of month, month, day of week), or one of
-// @yearly, @annually, @monthly, @weekly, @daily, @midnight and @hourly. If both day fields are restricted, either may match. Sunday is
-// 0 or 7. "@every 90m" gives an Every, of at least a second. Anything else is an error, and so is a date that does not exist.
+// Parse reads a schedule as a Kubernetes CronJob does: five fields (minute, hour, day of month, month, day of week), or one of @yearly,
+// @annually, @monthly, @weekly, @daily, @midnight and @hourly. If both day fields are restricted, either may match. Sunday is 0 or 7.
+// "@every 90m" returns an Every; the minimum interval is one second. Anything else is an error, and so is a date that does not exist.
 //
-// The zone is Job.TimeZone. When its clocks change, a fixed time such as "30 2 * * *" ticks once: at the end of the gap if it is
-// skipped, and the first time if it is repeated. A schedule with * in its minute or hour, or with all hours, follows the clock: it
-// has no ticks in a skipped hour, and goes on through a repeated one.
+// The time zone is Job.TimeZone. When its clocks change, a fixed time such as "30 2 * * *" ticks once: at the end of the gap if it is
+// skipped, and the first time if it is repeated. A schedule with * in its minute or hour, or with all hours, follows the clock: it has no
+// ticks in a skipped hour, and keeps ticking through a repeated one.
 func Parse(text string) (Schedule, error) {
 	schedule, err := parseSchedule(text)
 	if err != nil {

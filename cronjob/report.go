@@ -88,7 +88,7 @@ func (w *worker) reportOtherSchedule(p plan) {
 
 var (
 	errTooLate     = errors.New("a later tick is due, or the StartingDeadline has passed")
-	errTakenForNew = errors.New("a new replica took the job for new, because Redis had lost its last run")
+	errTakenForNew = errors.New("a new replica treated the job as new, because Redis had lost its last run")
 )
 
 // reportStored logs the events that became final when the record of p was stored.
@@ -140,6 +140,6 @@ func (w *worker) reportFailure(err error, r runs.Run) {
 
 func (w *worker) reportMissingRights() {
 	w.s.askForRights.Do(func() {
-		w.log.Info("The Redis user lacks rights: jobs ignore suspend, resume, trigger and stop", "allow", "~{"+w.name+"}*")
+		w.log.Info("The Redis user lacks permissions: jobs ignore suspend, resume, trigger and stop", "allow", "~{"+w.name+"}*")
 	})
 }

@@ -22,7 +22,7 @@ func (w *worker) run(term *candidate.Term) {
 	held, cancel := term.RunContext(work)
 	defer cancel()
 	if r.Takeovers() > 0 {
-		w.log.Info("Taking over a run that has no end", "tick", r.Tick, "attempt", r.Attempt)
+		w.log.Info("Taking over an unfinished run", "tick", r.Tick, "attempt", r.Attempt)
 	}
 	w.log.V(1).Info("Running", "tick", r.Tick, "fence", r.Fence)
 	err := context.Cause(held)
@@ -150,7 +150,7 @@ func (w *worker) stepInRun(ctx context.Context, term *candidate.Term, stop conte
 // check returns an error if a run has ignored the end of its context for a LeaseDuration.
 func (w *worker) check() error {
 	if stopping := w.counts.stopping(); stopping >= w.s.cfg.LeaseDuration {
-		return fmt.Errorf("cronjob: job %q: its context has ended %v ago, and Run has not returned", w.name, stopping.Round(time.Millisecond))
+		return fmt.Errorf("cronjob: job %q: its context ended %v ago, and Run has not returned", w.name, stopping.Round(time.Millisecond))
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ type Scheduler struct {
 	session *session
 }
 
-// New returns a Scheduler, which does nothing before Run. An error names the field and its value.
+// New returns a Scheduler, which does nothing until Run is called. An error names the invalid field and its value.
 func New(cfg Config, jobs ...Job) (*Scheduler, error) {
 	if err := cfg.complete(); err != nil {
 		return nil, fmt.Errorf("cronjob: Config.%w", err)
@@ -47,9 +47,9 @@ func New(cfg Config, jobs ...Job) (*Scheduler, error) {
 	return s, nil
 }
 
-// Set adds a job, or replaces the one with its name, on this replica. It does no I/O, and may be called before or during Run. A run
-// in progress ends normally, and a new schedule counts from now. Setting the same job again changes nothing. After an error, the
-// former job stays.
+// Set adds a job, or replaces the one with its name, on this replica. It does no I/O, and may be called before or during Run. A run in
+// progress finishes normally, and a new schedule applies from now. Setting the same job again changes nothing. After an error, the previous
+// job is kept.
 func (s *Scheduler) Set(j Job) error {
 	if err := j.complete(); err != nil {
 		return fmt.Errorf("cronjob: job %q: %w", j.Name, err)
@@ -68,8 +68,8 @@ func (s *Scheduler) Set(j Job) error {
 	return nil
 }
 
-// Remove removes a job from this replica, if it is there. It does no I/O, and a run in progress ends normally. Redis keeps the last
-// run, so a job that is set again continues where it has stopped, unless it has a later Since. See also Forget.
+// Remove removes a job from this replica, if present. It does no I/O, and a run in progress finishes normally. Redis keeps the last run, so
+// a job that is set again continues where it left off, unless it has a later Since. See also Forget.
 func (s *Scheduler) Remove(name string) { s.remove(name) }
 
 // remove removes a job, and returns its stopped worker or nil.
@@ -134,8 +134,8 @@ func (s *Scheduler) stopWorker(name string) *worker {
 	return w
 }
 
-// Run runs the jobs until ctx ends, and returns nil when their runs have returned. It retries errors of Redis. It returns an error
-// if the Manager is closed, if the Scheduler is running already, or if Config.Registerer refuses the metrics.
+// Run runs the jobs until ctx ends, and returns nil when their runs have returned. It retries after Redis errors. It returns an error if
+// the Manager is closed, if the Scheduler is already running, or if Config.Registerer rejects the metrics.
 func (s *Scheduler) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -196,8 +196,8 @@ func (s *Scheduler) end(session *session) {
 	s.session = nil
 }
 
-// Check returns an error if a run has ignored the end of its context for a LeaseDuration. Only the end of this process lets its job
-// run again, so use it for the liveness probe. It is a healthz.Checker of controller-runtime, and does no I/O.
+// Check returns an error if a run has ignored its context's cancellation for a LeaseDuration. The job cannot run again until this process
+// exits, so use Check as the liveness probe. It is a controller-runtime healthz.Checker, and does no I/O.
 func (s *Scheduler) Check(*http.Request) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -210,5 +210,5 @@ func (s *Scheduler) Check(*http.Request) error {
 // Start calls Run, so that a Scheduler can be added to a controller-runtime manager.
 func (s *Scheduler) Start(ctx context.Context) error { return s.Run(ctx) }
 
-// NeedLeaderElection returns false: every replica can run a tick, also while the manager has no leader.
+// NeedLeaderElection returns false: every replica can run a tick, even while the manager has no leader.
 func (s *Scheduler) NeedLeaderElection() bool { return false }

@@ -11,46 +11,46 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Status is the state of a job. All replicas that have the same job read the same one. Only the Problem can differ, for example if
+// Status is the state of a job. All replicas with the same job read the same Status. Only the Problem can differ, for example if
 // Config.FenceFloor fails on one replica.
 type Status struct {
 	// Running means that a run is in progress, on any replica.
 	Running bool
 	// Suspended means that Scheduler.Suspend or Job.Suspend is in effect.
 	Suspended bool
-	// Triggered means that Trigger was called, and that its run has not begun.
+	// Triggered means that Trigger was called, but its run has not started.
 	Triggered bool
 
 	// NextTick is zero if the job is suspended, or if its schedule has ended.
 	NextTick time.Time
 	// LastTick is the tick of the last run. It is zero before the first run.
 	LastTick time.Time
-	// LastSuccess is the end of the last run that succeeded.
+	// LastSuccess is when the last successful run ended.
 	LastSuccess time.Time
 
-	// Problem tells people why the job is not running as scheduled, or why its last run has failed. It is "" if all is well.
+	// Problem explains why the job is not running as scheduled, or why its last run failed. It is "" if all is well.
 	// https://github.com/ndyakov/go-redlock/blob/main/docs/jobs.md#a-job-that-does-not-run lists the causes.
 	Problem string
 
-	// Runs are the last runs, the oldest first: about 100, of the last 30 days. Without the history, it has only the last one.
+	// Runs lists about 100 recent runs from the last 30 days, oldest first. Without the history, it has only the last run.
 	Runs []Run
 }
 
-// Run is one call of a job's function. Its times are by the clock of its replica.
+// Run is one call of a job's function. Its times come from its replica's clock.
 type Run struct {
 	// Fence is the fencing token of the run.
 	Fence uint64
-	// Identity is the Config.Identity of the replica that made the run.
+	// Identity is the Config.Identity of the replica that executed the run.
 	Identity string
 	Start    time.Time
 	// End is zero during the run, and if the end is unknown.
 	End    time.Time
 	Result Result
-	// Error is the text of a failure. Redis keeps it for the last run only.
+	// Error is the failure message. Redis keeps it for the last run only.
 	Error string
 }
 
-// Result says how a Run has ended.
+// Result says how a Run ended.
 type Result string
 
 const (
@@ -65,8 +65,8 @@ const (
 	Ended Result = "ended"
 )
 
-// Status reads the state of a job from Redis. The Scheduler need not have the job, nor run. If no replica has the job, the
-// Status is empty. While Redis is away, Status returns an error. Config.OnChange tells when to read it again.
+// Status reads a job's state from Redis. The Scheduler does not need to have the job or be running. If no replica has the job, the result
+// is empty. Status returns an error while Redis is unavailable. Config.OnChange signals when to call it again.
 func (s *Scheduler) Status(ctx context.Context, name string) (Status, error) {
 	status, err := s.readStatus(ctx, name)
 	if err != nil {

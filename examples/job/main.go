@@ -25,8 +25,8 @@ func main() {
 
 	jobs, err := cronjob.New(cronjob.Config{Manager: leases.Manager}, cronjob.Job{
 		Name: "report", Schedule: cronjob.Every(10 * time.Second),
-		Run: func(ctx context.Context, tick time.Time, epoch uint64) error {
-			log.Print("running for ", tick)
+		Run: func(ctx context.Context, scheduled time.Time, fence uint64) error {
+			log.Print("running for ", scheduled)
 			return nil
 		},
 	})
