@@ -26,7 +26,7 @@ forbid ./election 'sigs\.k8s\.io/controller-runtime' "must not need controller-r
 forbid "./shards ./redlockelect ./resourcelock" 'sigs\.k8s\.io/controller-runtime' "must not need controller-runtime"
 forbid ./resourcelock "^$module/election" "must not depend on the other way to elect"
 forbid "$("$GO" list ./internal/... | grep -vE '/internal/(kube|testkit)/')" 'k8s\.io' "only internal/kube may need Kubernetes"
-forbid "$(echo ./internal/{hook,backoff,boottime,health,termkey,outage,warning,redislog,memredis,textfile})" "^$module/redlock$" "must not know Manager or Lock"
+forbid "$(echo ./internal/{hook,backoff,boottime,health,termkey,outage,warning,redislog,memredis,textfile,shardgroup})" "^$module/redlock$" "must not know Manager or Lock"
 only_tests="^$module/(internal/testkit|test|hack)(/|$)"
 for gomod in go.mod examples/*/go.mod integrations/*/go.mod; do
 	cd "$(dirname "$gomod")"

@@ -129,7 +129,7 @@ func (a *assigner) takeExcess(m int) {
 // place returns the member that gets a shard without an owner: one that has too few. If none of them can lead the shard, it stays with
 // its leader, or goes to any member that can. Members where its work has failed come last.
 func (a *assigner) place(shard int) int {
-	works := func(m int) bool { return !a.members[m].Failed.has(shard) }
+	works := func(m int) bool { return !a.members[m].Failed.Has(shard) }
 	m := a.preferred(shard, func(m int) bool { return a.owned[m] < a.limits[m] && works(m) })
 	if m == nobody {
 		m = a.leaders[shard]
@@ -150,7 +150,7 @@ func (a *assigner) place(shard int) int {
 func (a *assigner) leastLoaded(shard int, may func(m int) bool) int {
 	fewest := len(a.owners) + 1
 	for _, m := range a.eligible {
-		if may(m) && !a.members[m].Busy.has(shard) {
+		if may(m) && !a.members[m].Busy.Has(shard) {
 			fewest = min(fewest, a.owned[m])
 		}
 	}
@@ -161,7 +161,7 @@ func (a *assigner) leastLoaded(shard int, may func(m int) bool) int {
 func (a *assigner) preferred(shard int, may func(m int) bool) int {
 	best := nobody
 	for _, m := range a.eligible {
-		if may(m) && !a.members[m].Busy.has(shard) && a.prefers(shard, m, best) {
+		if may(m) && !a.members[m].Busy.Has(shard) && a.prefers(shard, m, best) {
 			best = m
 		}
 	}

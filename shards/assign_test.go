@@ -5,13 +5,24 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/ndyakov/go-redlock/internal/shardgroup"
 )
+
+type list = shardgroup.List
+
+func entries(announced []shardgroup.Entry) (all []entry) {
+	for _, e := range announced {
+		all = append(all, entry{Entry: e})
+	}
+	return all
+}
 
 // members returns entries with identities a, b, c ..., of which each leads the given shards.
 func members(leads ...list) []entry {
 	all := make([]entry, len(leads))
 	for i, l := range leads {
-		all[i] = entry{Identity: string(rune('a' + i)), Leads: l}
+		all[i].Entry = shardgroup.Entry{Identity: string(rune('a' + i)), Leads: l}
 	}
 	return all
 }
@@ -135,10 +146,10 @@ func TestAssignment(t *testing.T) {
 	}{
 		{"of nobody", nil, 2, nil},
 		{"leaves a member that has too few alone", members(list{0}, list{1, 2}), 3, []list{{0}, {1, 2}}},
-		{"gives nothing to a member that leaves", []entry{{Identity: "a", Leads: list{0, 1}, Leaving: true}, {Identity: "b"}}, 2, []list{nil, {0, 1}}},
-		{"returns what was lost to the member that wants it", []entry{{Identity: "a", Wants: list{0, 2}}, {Identity: "b", Wants: list{1, 3}}}, 4, []list{{0, 2}, {1, 3}}},
-		{"gives a shard to nobody who is busy with it", []entry{{Identity: "a", Busy: list{0}}, {Identity: "b", Leads: list{1}}}, 2, []list{nil, {0, 1}}},
-		{"leaves a shard where it is if the others are busy with it", []entry{{Identity: "a", Busy: list{0, 1}}, {Identity: "b", Leads: list{0, 1}}}, 2, []list{nil, {0, 1}}},
+		{"gives nothing to a member that leaves", entries([]shardgroup.Entry{{Identity: "a", Leads: list{0, 1}, Leaving: true}, {Identity: "b"}}), 2, []list{nil, {0, 1}}},
+		{"returns what was lost to the member that wants it", entries([]shardgroup.Entry{{Identity: "a", Wants: list{0, 2}}, {Identity: "b", Wants: list{1, 3}}}), 4, []list{{0, 2}, {1, 3}}},
+		{"gives a shard to nobody who is busy with it", entries([]shardgroup.Entry{{Identity: "a", Busy: list{0}}, {Identity: "b", Leads: list{1}}}), 2, []list{nil, {0, 1}}},
+		{"leaves a shard where it is if the others are busy with it", entries([]shardgroup.Entry{{Identity: "a", Busy: list{0, 1}}, {Identity: "b", Leads: list{0, 1}}}), 2, []list{nil, {0, 1}}},
 		{"ignores shards that do not exist", members(list{0, 7}, list{1}), 2, []list{{0}, {1}}},
 	} {
 		got := holdings(assign(test.shards, test.members), len(test.members))

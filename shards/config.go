@@ -13,6 +13,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/shardgroup"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -102,9 +103,6 @@ type Config struct {
 	Registerer prometheus.Registerer
 }
 
-// maxShards bounds the size of an entry, so that it fits into an announcement.
-const maxShards = 10_000
-
 func (c Config) withDefaults() Config {
 	candidate.DefaultDurations(&c.LeaseDuration, &c.RenewDeadline, &c.RetryPeriod)
 	c.Identity = cmp.Or(c.Identity, candidate.DefaultIdentity())
@@ -114,8 +112,8 @@ func (c Config) withDefaults() Config {
 // validate checks what the elections do not.
 func (c Config) validate() error {
 	switch {
-	case c.Shards < 1 || c.Shards > maxShards:
-		return fmt.Errorf("shards: Config.Shards is %d: it must be from 1 to %d", c.Shards, maxShards)
+	case c.Shards < 1 || c.Shards > shardgroup.MaxShards:
+		return fmt.Errorf("shards: Config.Shards is %d: it must be from 1 to %d", c.Shards, shardgroup.MaxShards)
 	case c.Work == nil:
 		return errors.New("shards: Config.Work is nil: there is nothing to do")
 	}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/go-logr/logr"
 	"k8s.io/klog/v2"
+
+	"github.com/ndyakov/go-redlock/internal/shardgroup"
 )
 
 // Member is one member of a group. It is safe for concurrent use.
@@ -35,7 +37,7 @@ func New(cfg Config) (*Member, error) {
 	cfg = cfg.withDefaults()
 	m := &Member{
 		cfg:        cfg,
-		group:      "{" + cfg.Namespace + "/" + cfg.Name + "}:members",
+		group:      shardgroup.Key(cfg.Namespace, cfg.Name),
 		logger:     cfg.Logger.WithValues("group", klog.KRef(cfg.Namespace, cfg.Name), "identity", cfg.Identity),
 		candidates: make([]*shardElection, cfg.Shards),
 		wake:       make(chan struct{}, 1),

@@ -12,6 +12,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/health"
+	"github.com/ndyakov/go-redlock/internal/shardgroup"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -138,7 +139,7 @@ func (s *session) refresh() time.Duration {
 func (s *session) announce() error {
 	e := s.describe()
 	alert := s.hasRequest(e) || e.Leaving && !s.announced.Leaving || s.cause != nil && !s.isRunning()
-	members, err := s.membership.Announce(s.ctx, e.encode(), s.cfg.LeaseDuration, alert)
+	members, err := s.membership.Announce(s.ctx, e.Encode(), s.cfg.LeaseDuration, alert)
 	s.report(err)
 	s.warner.RecordAttempt(cmp.Or(err, s.electionErr()))
 	if err != nil {
@@ -195,7 +196,7 @@ func (s *session) admit(announced entry) {
 
 // describe returns the current entry of this member.
 func (s *session) describe() entry {
-	e := entry{Identity: s.cfg.Identity, Shards: s.cfg.Shards, Leaving: s.cause != nil || s.unfit != nil, Waiting: s.waiting}
+	e := shardgroup.Entry{Identity: s.cfg.Identity, Shards: s.cfg.Shards, Leaving: s.cause != nil || s.unfit != nil, Waiting: s.waiting}
 	mayRequest := !s.failures.has(anyShard) && !s.refusals.has(anyShard)
 	for shard, c := range s.candidates {
 		if s.failures.has(shard) || s.refusals.has(shard) {
@@ -211,7 +212,7 @@ func (s *session) describe() entry {
 			e.Wants = append(e.Wants, shard)
 		}
 	}
-	return e
+	return entry{Entry: e}
 }
 
 // hasRequest reports whether e has a new request for a shard that another member leads.

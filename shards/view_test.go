@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/shardgroup"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -13,7 +14,7 @@ func TestMemberIsNotLateAfterAClockStep(t *testing.T) {
 	var cache memberCache
 	now := time.Now()
 	listed := func(ttl time.Duration) []redlock.Member {
-		return []redlock.Member{{ID: "a", Metadata: entry{Identity: "a", Shards: 1}.encode(), TTL: ttl}}
+		return []redlock.Member{{ID: "a", Metadata: shardgroup.Entry{Identity: "a", Shards: 1}.Encode(), TTL: ttl}}
 	}
 	cache.update(listed(leaseDuration+10*time.Second), now, gap, leaseDuration)
 	cache.update(listed(leaseDuration), now, gap, leaseDuration)

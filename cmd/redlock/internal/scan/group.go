@@ -3,11 +3,10 @@ package scan
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
-	"strings"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
+	"github.com/ndyakov/go-redlock/internal/shardgroup"
 )
 
 // Members is what the members of a group of shards have announced.
@@ -16,7 +15,7 @@ type Members struct {
 	Members []Member `json:"members"`
 }
 
-// Member has some fields of the entry that package shards stores for a member.
+// Member is the part of a shardgroup.Entry that the command shows. Its JSON names belong to the command's output.
 type Member struct {
 	Identity string `json:"identity"`
 	Shards   int    `json:"shards"`
@@ -25,19 +24,18 @@ type Member struct {
 	Waiting  bool   `json:"waiting,omitempty"`
 }
 
-const maxShards = 10_000
-
 // ReadMembers returns the members of a group from the first node that has some, or nil. Members remove the entries of dead ones.
 func ReadMembers(ctx context.Context, nodes []conn.Node, group Name) *Members {
 	for _, n := range nodes {
 		var all Members
-		for _, value := range n.Client.HGetAll(ctx, "{"+group.Namespace+"/"+group.Name+"}:members").Val() {
-			var m Member
-			if f := strings.SplitN(value, ":", 3); len(f) < 3 || json.Unmarshal([]byte(f[2]), &m) != nil || m.Shards < 1 {
+		for _, value := range n.Client.HGetAll(ctx, shardgroup.Key(group.Namespace, group.Name)).Val() {
+			e, ok := shardgroup.DecodeStored(value)
+			if !ok || e.Shards < 1 {
 				continue
 			}
+			m := Member{Identity: e.Identity, Shards: e.Shards, Leads: e.Leads.String(), Leaving: e.Leaving, Waiting: e.Waiting}
 			if all.Members = append(all.Members, m); !m.Waiting {
-				all.Shards = min(max(all.Shards, m.Shards), maxShards)
+				all.Shards = min(max(all.Shards, m.Shards), shardgroup.MaxShards)
 			}
 		}
 		if all.Members != nil {
