@@ -28,8 +28,11 @@ func (s *session) campaign() {
 		case s.mayLead(shard):
 			if !c.isRunning() && passing {
 				c.begin(s.ctx)
-			} else if c.isRunning() && s.cannotAcquire(shard, c) {
-				s.refusals.record(shard)
+			} else if c.isRunning() {
+				c.restartWaitIfHeld()
+				if s.cannotAcquire(shard, c) {
+					s.refusals.record(shard)
+				}
 			}
 		case !c.isRunning() || c.isMoving():
 		case s.cause != nil || s.unfit != nil:
@@ -62,9 +65,6 @@ func (s *session) isOpen(shard int) bool {
 // cannotAcquire reports whether this member has had enough time to acquire the lease of a free shard that is assigned to it. It may
 // reach the list of members, but not the leases: because of its rights, or of a failed primary of a Cluster.
 func (s *session) cannotAcquire(shard int, c *shardElection) bool {
-	if holder, _ := c.elector.Leader(); holder != "" {
-		c.begun = time.Now() // This member has to wait for that lease, whose holder may have died.
-	}
 	return !c.isLeading() && !c.isBusy() && !c.isMoving() &&
 		s.isOpen(shard) && s.view.isAssigned(shard) && time.Since(c.begun) > 2*s.cfg.RetryPeriod
 }

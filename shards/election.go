@@ -74,6 +74,14 @@ func (c *shardElection) reap() error {
 	}
 }
 
+// restartWaitIfHeld restarts the time that this member gets to acquire the lease, if the lease has a holder. The member has to wait for
+// that lease, even if the holder has died.
+func (c *shardElection) restartWaitIfHeld() {
+	if holder, _ := c.elector.Leader(); holder != "" {
+		c.begun = time.Now()
+	}
+}
+
 func (c *shardElection) isRunning() bool { return c.stop != nil }
 
 // isMoving reports whether end was called, and the elector still runs.

@@ -123,6 +123,7 @@ func (s *session) refresh() time.Duration {
 		}
 		s.campaign()
 		e := s.describe()
+		s.recordLeads(e)
 		again = s.hasRequest(e) || e.Waiting != s.announced.Waiting
 	}
 	next := time.Now().Add(jittered(s.cfg.RetryPeriod))
@@ -138,6 +139,7 @@ func (s *session) refresh() time.Duration {
 // announce updates the entry of this member, reads those of the others, and assigns the shards.
 func (s *session) announce() error {
 	e := s.describe()
+	s.recordLeads(e)
 	alert := s.hasRequest(e) || e.Leaving && !s.announced.Leaving || s.cause != nil && !s.isRunning()
 	members, err := s.membership.Announce(s.ctx, e.Encode(), s.cfg.LeaseDuration, alert)
 	s.report(err)
@@ -204,7 +206,6 @@ func (s *session) describe() entry {
 		}
 		switch {
 		case c.isLeading():
-			c.led = time.Now()
 			e.Leads, e.Epoch = append(e.Leads, shard), max(e.Epoch, c.elector.Epoch())
 		case c.isBusy() && time.Since(c.led) > 2*s.cfg.RetryPeriod: // Until then Work may return, and the shard can stay.
 			e.Busy = append(e.Busy, shard)
@@ -213,6 +214,13 @@ func (s *session) describe() entry {
 		}
 	}
 	return entry{Entry: e}
+}
+
+// recordLeads records that this member has just been seen to lead the shards in e.Leads.
+func (s *session) recordLeads(e entry) {
+	for _, shard := range e.Leads {
+		s.candidates[shard].led = time.Now()
+	}
 }
 
 // hasRequest reports whether e has a new request for a shard that another member leads.
