@@ -15,26 +15,25 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// The causes with which the context of a term is cancelled: compare context.Cause with errors.Is. After a loss, the contexts of
-// resourcelock, redlockctrl and jobs have ErrLost too.
+// These errors say why a term's context was cancelled: check context.Cause with errors.Is. The contexts of resourcelock, redlockctrl and
+// jobs also report a loss as ErrLost.
 var (
-	// ErrLost says that the lease was lost: another candidate may lead at any moment, or leads already.
-	// It is also redlock.ErrLockLost.
+	// ErrLost means that the lease was lost: another candidate may lead at any moment, or leads already. It also matches
+	// redlock.ErrLockLost.
 	ErrLost = candidate.ErrLost
 
-	// ErrSteppedDown says that StepDown or RequestStepDown was called. The lease is held until the work has returned.
+	// ErrSteppedDown means that StepDown or RequestStepDown was called. The lease is held until the work has returned.
 	ErrSteppedDown = candidate.ErrSteppedDown
 
-	// ErrUnhealthy says that Config.HealthCheck has failed too often. It is also ErrSteppedDown.
+	// ErrUnhealthy means that Config.HealthCheck has failed too often. It also matches ErrSteppedDown.
 	ErrUnhealthy = candidate.ErrUnhealthy
 
-	// ErrStopping says that Run's context has ended. It wraps the cause of that context. The lease is held until the
-	// work has returned.
+	// ErrStopping means that Run's context has ended. It wraps that context's cause. The lease is held until the work has returned.
 	ErrStopping = candidate.ErrStopping
 )
 
-// Elector is one candidate of one election. It is safe for concurrent use. IsLeader, Epoch, Leader and Check answer
-// immediately, from memory.
+// Elector is one candidate in one election. It is safe for concurrent use. IsLeader, Epoch, Leader and Check return immediately, from
+// memory.
 type Elector struct {
 	cfg       Config
 	candidate *candidate.Candidate
@@ -49,7 +48,7 @@ type Elector struct {
 	failure atomic.Pointer[error] // This is the result of the last attempt to read or acquire the lease.
 }
 
-// New returns a candidate. It does nothing before Run. An error names the field of cfg and its value.
+// New returns a candidate, which does nothing until Run is called. An error names the invalid field and its value.
 func New(cfg Config) (*Elector, error) {
 	candidate.DefaultDurations(&cfg.LeaseDuration, &cfg.RenewDeadline, &cfg.RetryPeriod)
 	ownerWarns := cfg.Logger == candidate.OwnerWarns
@@ -83,12 +82,12 @@ func New(cfg Config) (*Elector, error) {
 	return e, nil
 }
 
-// Run takes part in the election until ctx ends: it waits for the lease, leads, and waits again after a loss or after
-// StepDown. The package comment describes a term.
+// Run competes in the election until ctx ends: it waits for the lease, leads, and waits again after a loss or after StepDown. The package
+// comment describes a term.
 //
-// It returns nil when ctx has ended, the work has returned and the term is over. It returns an error if the
-// Manager is closed, if the Elector is already running, or if Config.Registerer refuses the metrics. Run does not return
-// because of problems with Redis. It may be called again after it has returned.
+// It returns nil when ctx has ended, the work has returned and the term is over. It returns an error if the Manager is closed, if the
+// Elector is already running, or if Config.Registerer rejects the metrics. Redis failures never make Run return. It may be called again
+// after it has returned.
 func (e *Elector) Run(ctx context.Context) error {
 	return e.run(ctx, func(w *redlock.Watch) error {
 		for {
@@ -129,14 +128,12 @@ func (e *Elector) Start(ctx context.Context) error { return e.Run(ctx) }
 // NeedLeaderElection returns false: a controller-runtime manager starts an Elector whether or not the manager leads.
 func (e *Elector) NeedLeaderElection() bool { return false }
 
-// IsLeader reports whether this candidate leads now. It compares clocks, so a process that was paused past the end of
-// its lease learns of the loss from its first call. It stays true while a stopping leader waits for its work, until
-// OnStoppedLeading is called.
+// IsLeader reports whether this candidate leads now. It compares clocks, so a process that was paused past the end of its lease sees the
+// loss on its first call. It stays true while a stopping leader waits for its work, until OnStoppedLeading is called.
 func (e *Elector) IsLeader() bool { return e.currentTerm() != nil }
 
-// Epoch returns the epoch of the current term of this candidate. It is 0 when the candidate does not lead, and always 0
-// with a Redlock Manager without Config.QuorumFencing. Work should use EpochFrom with its context instead: another term
-// may have begun since the work was started.
+// Epoch returns the epoch of this candidate's current term. It is 0 when the candidate does not lead, and always 0 with a Redlock Manager
+// without Config.QuorumFencing. Work should use EpochFrom with its context instead: another term may have begun since the work was started.
 func (e *Elector) Epoch() uint64 {
 	if t := e.currentTerm(); t != nil {
 		return t.Epoch
@@ -144,8 +141,8 @@ func (e *Elector) Epoch() uint64 {
 	return 0
 }
 
-// ValidUntil returns the moment until which this candidate leads if its lease is not renewed, and the zero time when it
-// does not lead. Use it to tell another process for how long it can rely on this candidate.
+// ValidUntil returns the time until which this candidate leads if its lease is not renewed, and the zero time when it does not lead. Use it
+// to tell another process how long it can rely on this candidate.
 func (e *Elector) ValidUntil() time.Time {
 	if t := e.currentTerm(); t != nil {
 		return t.Lock.ValidUntil()
@@ -153,11 +150,11 @@ func (e *Elector) ValidUntil() time.Time {
 	return time.Time{}
 }
 
-// Delayed reports whether this candidate waits because Redis may have lost a lease whose leader still works: see
+// Delayed reports whether this candidate is waiting because Redis may have lost a lease whose leader is still working: see
 // redlock.WithLockDelay.
 func (e *Elector) Delayed() bool { return e.running.Load() && redlock.DelayOf(e.Err()) > 0 }
 
-// Err returns why the last attempt of this candidate to read or acquire the lease has failed, or nil.
+// Err returns the error from this candidate's last attempt to read or acquire the lease, or nil.
 func (e *Elector) Err() error {
 	if err := e.failure.Load(); err != nil {
 		return *err
@@ -173,9 +170,9 @@ func (e *Elector) currentTerm() *term {
 	return nil
 }
 
-// Leader returns the last observed leader, with an empty identity when nobody leads. It is always right about this
-// candidate. Another leader may already have been replaced by one that this candidate has not observed yet. When its reads of Redis have
-// failed for the leader's LeaseDuration, a follower names nobody.
+// Leader returns the last observed leader, with an empty identity if there is no leader. It is always accurate about this candidate.
+// Another leader may already have been replaced by one that this candidate has not observed yet. When its Redis reads have failed for the
+// leader's LeaseDuration, a follower reports no leader.
 func (e *Elector) Leader() (identity string, epoch uint64) {
 	if t := e.currentTerm(); t != nil {
 		return e.cfg.Identity, t.Epoch

@@ -140,7 +140,7 @@ func ExampleElector_StepDown() {
 
 	fmt.Println("epoch", <-started)
 	fmt.Println("step down:", e.StepDown(ctx))
-	fmt.Println("epoch", <-started) // Nobody else took part.
+	fmt.Println("epoch", <-started) // There is no other candidate.
 	stop()
 	fmt.Println(<-done)
 	// Output:
@@ -192,7 +192,7 @@ func ExampleRestartable() {
 		epochs <- epoch
 		return reconcile.Result{}, nil
 	})
-	// An operator has source.Kind(mgr.GetCache(), ...) in this place.
+	// An operator uses source.Kind(mgr.GetCache(), ...) here.
 	orders := source.Func(func(_ context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
 		queue.Add(reconcile.Request{})
 		return nil
@@ -218,7 +218,7 @@ func ExampleRestartable() {
 
 	fmt.Println("reconciled under epoch", <-epochs)
 	fmt.Println("step down:", elected.StepDown(ctx))
-	fmt.Println("reconciled under epoch", <-epochs) // Nobody else took part.
+	fmt.Println("reconciled under epoch", <-epochs) // There is no other candidate.
 	stop()
 	<-epochs
 	// Output:

@@ -9,12 +9,11 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Term is a term in the history of an election. It is the same type as [redlock.Term]: use this name with [History], and that one
-// with the history of a plain lock.
+// Term is an entry in an election's [History]. It is the same type as [redlock.Term], the name used for a plain lock's history.
 type Term = redlock.Term
 
-// History returns the last terms of an election, the oldest first: about 100, of the last 30 days. It lacks those of candidates
-// with redlock.Config.NoHistory, or without the right to the key {namespace/name}:history.
+// History returns about 100 recent terms from the last 30 days, oldest first. It omits the terms of candidates that set
+// redlock.Config.NoHistory, or lack permission for the key {namespace/name}:history.
 func History(ctx context.Context, m *redlock.Manager, namespace, name string) ([]Term, error) {
 	if m == nil {
 		return nil, errors.New("election: History needs a Manager, and it is nil")

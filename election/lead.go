@@ -9,18 +9,17 @@ import (
 // errDone is the cause with which Lead ends its candidature when fn has returned.
 var errDone = errors.New("the work is done")
 
-// Lead waits until it leads the election of cfg, runs fn once, and releases the lease after fn has returned. The context of
-// fn is that of a term: EpochFrom returns its epoch. It is cancelled with ErrLost when the lease is lost, and with
-// ErrStopping when ctx ends; then the lease is kept until fn has returned.
+// Lead waits until this process leads, runs fn once, and releases the lease after fn has returned. fn gets the term's context, from which
+// EpochFrom returns the epoch. That context is cancelled with ErrLost when the lease is lost. When ctx ends, it is cancelled with
+// ErrStopping, and the lease is held until fn has returned.
 //
-// Lead returns the error of fn, joined with ErrLost if the lease was lost before fn had returned, and otherwise with
-// ErrSteppedDown if fn had to stop because this leader was asked to step down. If ctx ends before fn was run, it returns the
-// error of ctx, with the text of the last error of Redis if the election was interrupted.
+// Lead returns fn's error, joined with ErrLost if the lease was lost before fn returned, and otherwise with ErrSteppedDown if fn had to
+// stop because this leader was asked to step down. If ctx ends before fn runs, Lead returns ctx's error, with the text of the last Redis
+// error if the election was interrupted.
 //
 // Without Config.Logger, Lead warns through package slog, as that field describes.
 //
-// Errors in cfg are reported as by New. Callbacks.OnStartedLeading must not be set; the other callbacks are
-// optional.
+// Lead validates cfg as New does. Callbacks.OnStartedLeading must not be set; the other callbacks are optional.
 func Lead(ctx context.Context, cfg Config, fn func(ctx context.Context) error) error {
 	if fn == nil {
 		return errors.New("election: Lead needs a function to run, and fn is nil")

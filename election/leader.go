@@ -7,9 +7,9 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
-// Leader describes a term of leadership to others. The zero Leader means that nobody leads.
+// Leader describes an election's leader. The zero Leader means that there is no leader.
 type Leader struct {
-	// Identity is the name of the candidate that leads.
+	// Identity is the leader's name.
 	Identity string
 
 	// Epoch is the epoch of its term. It is 0 with a Redlock Manager, unless the leader has Config.QuorumFencing.
@@ -24,20 +24,20 @@ type Leader struct {
 	// Transitions is the number of terms before this one. Without epochs, or with those of a Volatile Manager, it is the leader's own count.
 	Transitions int
 
-	// Priority is the leader's Config.Priority, and Unable says that its Config.CanWork fails. Pinned says that it was named by
-	// RequestHandover: it then keeps this term against any Priority.
+	// Priority is the leader's Config.Priority, and Unable means that its Config.CanWork fails. Pinned means that RequestHandover named
+	// this leader, so it keeps this term regardless of Priority.
 	Priority       int
 	Unable, Pinned bool
 }
 
-// ReadLeader reads from Redis who leads, also without Run. If Redis has lost data or failed over, that begins the lock delay.
+// ReadLeader reads the current leader from Redis, even without Run. If Redis has lost data or failed over, the read starts the lock delay.
 func (e *Elector) ReadLeader(ctx context.Context) (Leader, error) {
 	h, err := e.candidate.Read(ctx, e.cfg.LeaseDuration)
 	return leaderOf(h), err
 }
 
-// NoteTerm tells a candidate of a term that it has not observed, and whose epoch is atMost or lower, so that it notices if Redis
-// forgets that term: see redlock.Witness.NoteLease.
+// NoteTerm tells a candidate about an unobserved term whose epoch is atMost or lower, so that the candidate notices if Redis loses that
+// term: see redlock.Witness.NoteLease.
 func (e *Elector) NoteTerm(atMost uint64) { e.candidate.RecordTerm(atMost) }
 
 func leaderOf(h candidate.Holder) Leader {

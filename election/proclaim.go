@@ -10,13 +10,13 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Proclaim replaces the value that this candidate advertises while it leads. Term and epoch stay the same. The next term begins
-// with Config.Advertise again. Followers and Watch learn of the value within milliseconds, or, where messages cannot be
-// received, when the TTL that they have read is over.
+// Proclaim replaces the value that this candidate advertises while it leads. Term and epoch stay the same. The next term begins with
+// Config.Advertise again. Followers and Watch see the value within milliseconds or, without Pub/Sub, when the TTL that they last read
+// expires. Each change costs one read per candidate.
 //
-// It returns nil when Redis has stored the value. While Redis does not answer it retries every RetryPeriod until ctx ends; then
-// the value may or may not be stored. It returns ErrNotLeading when this candidate does not lead, and ErrLost when the lease is
-// lost. Concurrent calls are executed one after the other.
+// It returns nil when Redis has stored the value. While Redis is unavailable, it retries every RetryPeriod until ctx ends; then the value
+// may or may not be stored. It returns ErrNotLeading when this candidate does not lead, and ErrLost when the lease is lost. Concurrent
+// calls run one at a time.
 func (e *Elector) Proclaim(ctx context.Context, value string) error {
 	if err := candidate.CheckAdvertised("value to proclaim", value); err != nil {
 		return fmt.Errorf("election %s: %w", e.lease, err)

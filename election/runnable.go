@@ -12,28 +12,42 @@ import (
 // returns nil earlier, the term continues.
 //
 // A controller must come from controller.NewUnmanaged and its Watch method. One that is built with a manager is also started by the
-// manager, on every replica. Set Logger in its Options, for example to that of the manager: otherwise it logs nothing.
+// manager, on every replica. Set Logger in its Options, for example to the manager's logger: otherwise it logs nothing.
 //
-// If the work also has a method Warmup(context.Context) error, it is called before the candidate takes part in the election.
-// Controllers have it: with EnableWarmup they fill their caches and queues then. Such a cache may lack the last leader's writes when
-// the term begins: see https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#warm-followers.
+// If the work also has a method Warmup(context.Context) error, it is called before the candidate joins the election. Controllers have it:
+// with EnableWarmup they fill their caches and queues then. Such a cache may lack the last leader's writes when the term begins: see
+// https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#warm-followers.
 type Starter interface {
 	Start(ctx context.Context) error
 }
 
-// ElectedRunnable is an Elector that runs a controller-runtime Runnable while it leads. In a manager it has an election of its
-// own, independent of the manager's: so different replicas can lead the controllers of one manager. The context of the work is
-// that of the term: EpochFrom returns its epoch.
+// ElectedRunnable is an Elector that runs a controller-runtime Runnable while it leads. Its election is independent of the manager's, so
+// different replicas can lead the controllers of one manager. The work gets the term's context: EpochFrom returns its epoch.
 type ElectedRunnable struct {
 	*Elector
 	construct func() (Starter, error)
 	restarts  bool
 }
 
-// Runnable returns an ElectedRunnable that runs r for one term at most. When the term ends early, Start returns an error, which
-// stops the manager. Use it for work that can be started only once, such as a controller; Restartable continues after a loss.
+// Runnable returns an ElectedRunnable that runs r for one term at most. When the term ends early, Start returns an error, which stops the
+// manager and all its controllers. Use it for work that can be started only once, such as a controller; Restartable continues after a loss.
 //
-// Callbacks.OnStartedLeading of cfg must not be set. The lease is released when r has returned, even without ReleaseOnCancel.
+// cfg.Callbacks.OnStartedLeading must not be set. The lease is released when r has returned, even without ReleaseOnCancel.
+//
+// To elect a leader per controller, give each its own election name:
+//
+//	api := apiwait.Enable(cluster) // Call it before ctrl.NewManager.
+//	...
+//	c, err := controller.NewUnmanaged("services", controller.Options{Reconciler: r, Logger: mgr.GetLogger()})
+//	...
+//	err = c.Watch(source.Kind(mgr.GetCache(), &corev1.Service{}, &handler.TypedEnqueueRequestForObject[*corev1.Service]{}))
+//	...
+//	elected, err := election.Runnable(election.Config{Manager: leases.Manager, Name: "services", CanWork: api.Check}, c)
+//	...
+//	err = mgr.Add(elected)
+//
+// Do not build the controller with ctrl.NewControllerManagedBy: the manager would start it outside this election. The controllers share the
+// manager's caches, so each replica still watches all objects. Leaders are not balanced: one replica may lead all controllers.
 func Runnable(cfg Config, r Starter) (*ElectedRunnable, error) {
 	if r == nil {
 		return nil, errors.New("election: Runnable needs something to start, and r is nil")
@@ -41,17 +55,17 @@ func Runnable(cfg Config, r Starter) (*ElectedRunnable, error) {
 	return newElectedRunnable(cfg, false, func() (Starter, error) { return r, nil })
 }
 
-// Restartable returns an ElectedRunnable that calls construct for new work before every term. After a loss, or after it has
-// stepped down, it waits until the old work has returned, and takes part again. The manager continues.
+// Restartable returns an ElectedRunnable that calls construct for new work before every term. After a loss or a step-down, it waits until
+// the old work has returned, and competes again. The manager keeps running.
 //
 // A controller needs SkipNameValidation, as in the example, because controller-runtime accepts each name only once in a process.
 // Without it, construct fails before the second term, and that stops the manager:
 //
 //	c, err := controller.NewUnmanaged("orders", controller.Options{Reconciler: r, SkipNameValidation: ptr.To(true)})
 //
-// controller-runtime does not remove the event handlers of a controller from the manager's cache when the controller ends.
+// controller-runtime does not remove a controller's event handlers from the manager's cache when the controller stops.
 //
-// Config is used as by Runnable.
+// cfg is used as in Runnable.
 func Restartable[S Starter](cfg Config, construct func() (S, error)) (*ElectedRunnable, error) {
 	if construct == nil {
 		return nil, errors.New("election: Restartable needs something to start, and construct is nil")
@@ -75,11 +89,11 @@ func newElectedRunnable(cfg Config, restarts bool, construct func() (Starter, er
 	return &ElectedRunnable{Elector: elector, construct: construct, restarts: restarts}, nil
 }
 
-// Start takes part in the election until ctx ends. It returns nil when the work has returned and the lease is released. It
-// returns earlier, with their error, when the work, construct or Warmup fails.
+// Start competes in the election until ctx ends. It returns nil when the work has returned and the lease is released. If the work,
+// construct or Warmup fails, Start returns that error early.
 //
-// With Runnable it also returns ErrLost as soon as the lease is lost, even if the work has not returned, unless ctx has ended
-// before; and ErrSteppedDown when the work has returned after StepDown or RequestStepDown.
+// With Runnable it also returns ErrLost as soon as the lease is lost, even if the work has not returned, unless ctx ended first. It returns
+// ErrSteppedDown when the work has returned after StepDown or RequestStepDown.
 func (r *ElectedRunnable) Start(ctx context.Context) error {
 	result := make(chan error, 2)
 	go func() { // After a loss this goroutine may outlive Start. It ends when the work returns.
@@ -93,8 +107,7 @@ func (r *ElectedRunnable) Start(ctx context.Context) error {
 	return <-result
 }
 
-// Run calls Start. It hides the Run of the embedded Elector, which would lead without starting the work. Call Start, or let a
-// manager call it.
+// Run calls Start. It hides the embedded Elector's Run, which would lead without starting the work. Call Start, or let a manager call it.
 func (r *ElectedRunnable) Run(ctx context.Context) error { return r.Start(ctx) }
 
 // leadOnce constructs the work, waits until this candidate leads, and runs the work. It reports whether another term follows.

@@ -9,20 +9,19 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// ErrNotLeading says that StepDown or Proclaim was called on a candidate that does not lead.
+// ErrNotLeading means that StepDown or Proclaim was called on a candidate that does not lead.
 var ErrNotLeading = errors.New("not leading")
 
-// ErrNoLeader says that RequestStepDown was called while nobody led.
+// ErrNoLeader means that RequestStepDown was called while there was no leader.
 var ErrNoLeader = errors.New("nobody leads")
 
-// StepDown ends the current term in an orderly way. The context of the work is cancelled with ErrSteppedDown, and the lease is
-// released when the work has returned, even without ReleaseOnCancel. Then this candidate waits for one RetryPeriod, so that
-// another one gets the lease, before it takes part again.
+// StepDown ends the current term gracefully. The work's context is cancelled with ErrSteppedDown, and the lease is released when the work
+// has returned, even without ReleaseOnCancel. Then this candidate waits for one RetryPeriod, so that another one gets the lease, before it
+// competes again.
 //
-// It returns nil when the lease is released; ErrNotLeading when this candidate does not lead; ErrLost when the lease was lost
-// before the work had returned, or when the release was not confirmed. If ctx ends first it returns the error of ctx, and the
-// term ends nevertheless. Inside OnStartedLeading, pass the context that you were given. With any other, StepDown can
-// deadlock, because it waits for the work.
+// It returns nil when the lease is released; ErrNotLeading when this candidate does not lead; ErrLost when the lease was lost before the
+// work had returned, or when the release was not confirmed. If ctx ends first it returns ctx's error, and the term still ends. Inside
+// OnStartedLeading, pass the context that you were given. With any other, StepDown can deadlock, because it waits for the work.
 func (e *Elector) StepDown(ctx context.Context) error {
 	t := e.currentTerm()
 	if t == nil {
@@ -37,20 +36,20 @@ func (e *Elector) StepDown(ctx context.Context) error {
 	}
 }
 
-// RequestStepDown asks the current leader of an election to step down. It works from any process that can reach the Redis of
-// m. An Elector responds as to StepDown; a candidate of the resourcelock package cancels its contexts. The leader receives the
-// request with its next renewal, within its RetryPeriod.
+// RequestStepDown asks the current leader of an election to step down. It works from any process that can reach m's Redis. An Elector
+// responds as it does to StepDown; a resourcelock candidate cancels its contexts. The leader receives the request with its next renewal,
+// within its RetryPeriod.
 //
-// It returns nil when the request is stored, without waiting for the leader; use Watch to wait for the next one. It returns
-// ErrNoLeader when nobody leads; redlock.ErrBareLease when the holder of the lease cannot be asked; and
-// redlock.ErrInconclusive when too few nodes answered: then the leader may or may not receive the request. It can be repeated.
+// It returns nil when the request is stored, without waiting for the leader; use Watch to wait for the next one. It returns ErrNoLeader
+// when there is no leader; redlock.ErrBareLease when the lease holder cannot be asked; and redlock.ErrInconclusive when too few nodes
+// responded: then the leader may or may not receive the request. It is safe to retry.
 func RequestStepDown(ctx context.Context, m *redlock.Manager, namespace, name string) error {
 	return RequestHandover(ctx, m, namespace, name, "")
 }
 
-// RequestHandover is RequestStepDown in favour of a candidate: successor is its identity, or the part before a "_", such as its
-// host. If it does not come within 0.3 LeaseDurations of the release, 4.5s by default, anybody may lead. Use Watch to learn
-// who does. All candidates need the rights for the lock delay.
+// RequestHandover is like RequestStepDown, but names a successor: a candidate's identity, or the part before a "_", such as its hostname.
+// If the successor does not acquire the lease within 0.3 LeaseDurations of the release (4.5s by default), any candidate may lead. Use Watch
+// to see which one does. All candidates need the Redis permissions for the lock delay.
 func RequestHandover(ctx context.Context, m *redlock.Manager, namespace, name, successor string) error {
 	if m == nil {
 		return errors.New("election: RequestStepDown needs a Manager, and it is nil")

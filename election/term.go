@@ -27,15 +27,15 @@ func newTerm(won *candidate.Term) *term {
 	return t
 }
 
-// WithEpoch returns a context with an epoch for EpochFrom. Use it for work that does not get the context of its term, and in tests.
+// WithEpoch returns a context with an epoch for EpochFrom. Use it for work that does not get its term's context, and in tests.
 func WithEpoch(ctx context.Context, epoch uint64) context.Context {
 	return candidate.WithEpoch(ctx, epoch)
 }
 
-// EpochFrom returns the epoch of the term for which OnStartedLeading, or the function of Lead, was called with ctx. Send it
-// with every write. The storage should refuse an epoch that is lower than the highest one so far. It also works with
-// the contexts of a resourcelock.Lock, and so in Reconcile. It returns false for any other context without WithEpoch,
-// and with a Redlock Manager without Config.QuorumFencing. It logs that case once, to Config.Logger or else to package slog.
+// EpochFrom returns the epoch of the term for which OnStartedLeading, or Lead's function, was called with ctx. Send it with every write.
+// The storage should reject an epoch lower than the highest that it has seen. EpochFrom also works with the contexts of a
+// resourcelock.Lock, and so in Reconcile. It returns false for any other context without WithEpoch, and with a Redlock Manager without
+// Config.QuorumFencing. It logs the latter case once, to Config.Logger or else to package slog.
 func EpochFrom(ctx context.Context) (epoch uint64, ok bool) {
 	t := candidate.From(ctx)
 	t.WarnWithoutEpoch()

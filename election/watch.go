@@ -14,16 +14,14 @@ const maxHeldWait = time.Minute
 // maxVacantWait is the longest time between two reads while nobody leads: an acquisition is not published.
 const maxVacantWait = time.Second
 
-// Watch returns a channel that receives the current leader of an election at once, and then every change: another term,
-// another advertised value, and the zero Leader when nobody leads. It does not take part in the election. A slow reader
-// receives the latest state only.
+// Watch returns a channel that receives the current leader of an election immediately, and then every change: a new term, a new advertised
+// value, and the zero Leader when there is no leader. It does not take part in the election. A slow reader receives the latest state only.
 //
-// When its reads of Redis have failed for the leader's LeaseDuration, Watch sends the zero Leader. It does not for a leader with OrLease,
-// which needs no Redis to go on. Before the first successful read it sends nothing.
+// When its Redis reads have failed for the leader's LeaseDuration, Watch sends the zero Leader, unless the leader uses OrLease and so can
+// continue without Redis. Before the first successful read it sends nothing.
 //
-// Watch learns of a release and of an advertised value within milliseconds. The end of a leader that crashed is noticed when
-// the TTL that was read last is over, a minute later at most. Where releases cannot be received, Watch reads the lease every
-// 2s, the default RetryPeriod.
+// Watch sees a release or a new advertised value within milliseconds. It notices a leader crash when the TTL that it last read expires,
+// after a minute at most. If release notifications are unavailable, Watch polls every 2s, the default RetryPeriod.
 //
 // The channel is closed when ctx ends or m is closed, and immediately if m is nil or the name is not valid.
 func Watch(ctx context.Context, m *redlock.Manager, namespace, name string) <-chan Leader {

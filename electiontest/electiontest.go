@@ -17,7 +17,7 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Rival is the identity of the leader of LetAnotherLead.
+// Rival is the identity of the leader that LetAnotherLead starts.
 const Rival = "electiontest-rival"
 
 // timeout bounds each wait.
@@ -26,7 +26,7 @@ const timeout = 2 * time.Minute
 // replyTime lets a leader get the reply to its acquisition, which Redis shows earlier. After a Cut in between it would never lead.
 const replyTime = 10 * time.Millisecond
 
-// Redis is a Redis that ends with its test. Call its methods from the goroutine of the test: they fail it on errors.
+// Redis is an in-memory Redis that stops with its test. Call its methods from the test's goroutine, because they fail the test on errors.
 type Redis struct {
 	// Manager is for the code under test.
 	Manager *redlock.Manager
@@ -51,7 +51,7 @@ func New(t testing.TB) *Redis {
 	return r
 }
 
-// NewManager returns the Manager of another replica, which Cut does not affect.
+// NewManager returns a Manager for another replica, which Cut does not affect.
 func (r *Redis) NewManager() *redlock.Manager { return r.over(memredis.NewLink(r.server)) }
 
 func (r *Redis) over(link *memredis.Link) *redlock.Manager {
@@ -68,19 +68,19 @@ func (r *Redis) over(link *memredis.Link) *redlock.Manager {
 	return m
 }
 
-// Cut cuts Manager off from Redis. Its leaders stop at their RenewDeadline.
+// Cut disconnects Manager from Redis. Its leaders stop at their RenewDeadline.
 func (r *Redis) Cut() { r.link.Cut() }
 
-// Mend ends Cut.
+// Mend undoes Cut.
 func (r *Redis) Mend() { r.link.Mend() }
 
-// LoseLease deletes the lease of an election. Its leader learns of that with its next renewal.
+// LoseLease deletes an election's lease. The leader notices at its next renewal.
 func (r *Redis) LoseLease(namespace, name string) {
 	r.t.Helper()
 	keys, err := candidate.NewKeys(namespace, name)
 	r.check(err)
 	if !r.server.Del(keys.Lease) {
-		r.t.Fatalf("electiontest: nobody leads %s/%s: call AwaitLeader first", namespace, name)
+		r.t.Fatalf("electiontest: %s/%s has no leader: call AwaitLeader first", namespace, name)
 	}
 }
 
@@ -107,8 +107,8 @@ func (r *Redis) await(namespace, name string, suits func(election.Leader) bool) 
 	return found
 }
 
-// LetAnotherLead asks the leader to step down, if there is one, and returns when Rival leads. It leads until resign is called or
-// the test ends, whatever the Priority of other candidates is.
+// LetAnotherLead asks the leader to step down, if there is one, and returns when Rival leads. Rival leads until resign is called or the
+// test ends, regardless of other candidates' Priority.
 func (r *Redis) LetAnotherLead(namespace, name string) (resign func()) {
 	r.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())

@@ -14,22 +14,21 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// TryLock tries to acquire the lease, up to Config.Attempts times. Between two attempts it waits for Config.RetryDelay,
-// plus up to half of it at random. If several clients try at the same moment, each may get a part of the nodes, and none
-// a majority. After such a collision TryLock makes a few more attempts, within milliseconds, so that one of them wins.
+// TryLock tries to acquire the lease, up to Config.Attempts times. Between attempts it waits for Config.RetryDelay, plus up to 50% jitter.
+// If several clients try at the same moment, each may get some of the nodes, and none a majority. After such a collision TryLock makes a
+// few more attempts, within milliseconds, so that one of them wins.
 //
 // It returns nil if the lease is held. Otherwise the error is
-//   - a *QuorumError, which is ErrNotAcquired. Contended reports whether another client holds the lease, and NodeErrors has
-//     the errors of the nodes;
+//   - a *QuorumError, which matches ErrNotAcquired. Contended reports whether another client holds the lease, and NodeErrors has each
+//     node's error;
 //   - ErrAlreadyHeld if this handle holds a lease, and ErrBusy while another goroutine is acquiring on this handle;
-//   - the error of ctx if ctx ended first, and ErrClosed if the Manager is closed;
-//   - ErrFencingUnsupported, or an error that names the option, for options that cannot work.
+//   - ctx's error if ctx ended first, and ErrClosed if the Manager is closed;
+//   - ErrFencingUnsupported, or an error that names the option, for invalid options.
 //
-// A failed TryLock leaves no key behind. What cannot be undone at once is undone in the background.
+// A failed TryLock leaves no key behind. Anything that cannot be undone immediately is undone in the background.
 //
-// The algorithm is that of https://redis.io/docs/latest/develop/clients/patterns/distributed-locks/. TryLock sends SET
-// NX with a random token to all nodes at once. The lease is held if a majority grants it and TTL - elapsed - drift is
-// positive.
+// The algorithm is described at https://redis.io/docs/latest/develop/clients/patterns/distributed-locks/. TryLock sends SET NX with a
+// random token to all nodes at once. The lease is held if a majority grants it and TTL - elapsed - drift is positive.
 func (l *Lock) TryLock(ctx context.Context) error {
 	if err := l.beginAcquire(ctx); err != nil {
 		return err

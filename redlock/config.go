@@ -10,87 +10,85 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 )
 
-// Config configures a Manager. The zero value of every field stands for its default.
+// Config configures a Manager. The zero value of every field selects its default.
 type Config struct {
 	// Expiry is the TTL of a lease in Redis, from its acquisition and from each automatic renewal. The minimum is 1ms,
 	// and Redis counts in whole milliseconds. Default: 30s.
 	Expiry time.Duration
 
-	// Attempts is the number of attempts of TryLock. Default: 3.
+	// Attempts is the number of TryLock attempts. Default: 3.
 	Attempts int
 
-	// RetryDelay is the time between two attempts. Up to half of it is added at random. Default: 200ms.
+	// RetryDelay is the time between attempts, plus up to 50% jitter. Default: 200ms.
 	RetryDelay time.Duration
 
-	// DriftFactor is the share of the TTL that is reserved for clocks of different speed. Another 2ms are reserved for
-	// the precision of Redis. Default: 0.01.
+	// DriftFactor is the fraction of the TTL reserved for clock drift. Another 2ms are reserved for Redis's expiry precision. Default:
+	// 0.01.
 	DriftFactor float64
 
-	// OperationTimeout bounds the time in which the nodes must answer a command that is sent to all of them, whatever
-	// the timeouts of the clients are. Default: a fifth of Expiry, 500ms at most.
+	// OperationTimeout is how long the nodes have to respond to a command sent to all of them, regardless of client timeouts. Default: a
+	// fifth of Expiry, 500ms at most.
 	//
-	// A Redis that answers later is slow, not dead. A renewal that is retried counts whenever it is confirmed within the validity.
-	// And after a slow answer, commands get five times as long as that one took, up to 20 OperationTimeouts. Extend never gets
-	// this extra time. TryLock, Lock and Unlock get it only with WithLockDelay.
+	// A Redis that responds later counts as slow, not down. A retried renewal counts whenever it is confirmed within the validity. After a
+	// slow response, commands get five times as long as that response took, up to 20 OperationTimeouts. Extend never gets this extra time.
+	// TryLock, Lock and Unlock get it only with WithLockDelay.
 	//
-	// For the release of an election or a job, the timeout is at least 2.5s, or a third of the lease if that is shorter.
+	// When an election or a job releases its lease, the timeout is at least 2.5s, or a third of the lease if that is shorter.
 	OperationTimeout time.Duration
 
-	// RestartGuard makes an acquisition ignore the grant of a node that has been up for less than the TTL of the lease.
-	// Such a node may have restarted without its data, and may have forgotten that it granted the lease to somebody
-	// else. When the TTL has passed, every lease that it may have forgotten has ended. Until then Lock waits, and
-	// TryLock fails unless other nodes make a majority. For the same time, renewals ignore a node that restarted during
-	// the lease.
+	// RestartGuard makes an acquisition ignore a grant from a node that has been up for less than the lease TTL. Such a node may have
+	// restarted without its data, and may have forgotten that it granted the lease to another client. When the TTL has passed, every lease
+	// that it may have forgotten has expired. Until then Lock waits, and TryLock fails unless other nodes form a majority. For the same
+	// time, renewals ignore a node that restarted during the lease.
 	//
 	// It costs another round trip to the nodes that grant the lease, and scripts must be allowed to call INFO there. It
 	// detects a restart, but not a FLUSHALL or a failover to a replica. All contenders must use the same TTL, and Extend
 	// renews for that TTL at most. It does not restore counters: see WithQuorumFencing.
 	//
-	// Default: off. Nodes that keep what they acknowledge (appendfsync always) do not need it.
+	// Default: off. Nodes that persist acknowledged writes (appendfsync always) do not need it.
 	RestartGuard bool
 
-	// Volatile says that this Redis may forget everything while no process remembers: it has no persistence, only snapshots or
-	// replicas, or an allkeys-* eviction policy.
+	// Volatile declares that this Redis may lose all its data while no running process remembers the leases. That applies if it has no
+	// persistence, only snapshots or replicas, or an allkeys-* eviction policy.
 	//
-	// A Redis without a record of a lease then counts as one that has lost it, so the first term of each election, and the first
-	// lease WithLockDelay, waits for one TTL. And every fencing token exceeds the microseconds since 1970 on this machine, so
-	// that tokens grow without any memory. The clocks of all contenders must differ by less than half a TTL. Tokens need 64
-	// bits, stay below 2^53, and stay large if Volatile is turned off again. Default: off.
+	// If Redis has no record of a lease, it is then assumed to have lost it, so the first term of each election, and the first lease
+	// WithLockDelay, waits for one TTL. Every fencing token also exceeds this machine's Unix time in microseconds, so tokens increase
+	// without stored state. The clocks of all contenders must differ by less than half a TTL. Tokens need 64 bits, stay below 2^53, and
+	// stay large if Volatile is turned off again. Default: off.
 	Volatile bool
 
-	// AddressTTL is for one address that moves to another server in a failover, as that of a managed Redis does. It says for how
-	// long after a promotion a new connection may still reach the old server: the TTL of the DNS record, plus the time that the
-	// provider needs to change it.
+	// AddressTTL is for an address that moves to another server in a failover, such as a managed Redis endpoint. It is how long after a
+	// promotion a new connection may still reach the old server: the DNS record's TTL, plus the time that the provider needs to update the
+	// record.
 	//
-	// A lease WithLockDelay then never has a holder on each server, and a lease that was replicated continues. In return, a lease
-	// that nobody has released stays blocked for AddressTTL and another 5s after its TTL. All contenders need the same value.
+	// A lease WithLockDelay then never has a holder on each server, and a replicated lease survives the failover. The drawback is that an
+	// unreleased lease stays blocked for AddressTTL and another 5s after its TTL. All contenders need the same value.
 	//
-	// It turns Volatile on. It needs a *redis.Client of one address with a ConnMaxLifetime of at most 5s, which package connect
-	// sets. Default: 0, off.
+	// It implies Volatile. It needs a *redis.Client for a single address with a ConnMaxLifetime of at most 5s, which package connect sets.
+	// Default: 0, off.
 	AddressTTL time.Duration
 
-	// ReplicaAcks is how many replicas must confirm an acquisition or a renewal, within half the OperationTimeout. With too few
-	// the result is inconclusive. If they and the primary are a majority of a fixed set of servers, a primary that is cut off
-	// renews nothing: set 1 for Sentinel or a Cluster with two replicas. With a single replica nobody holds a lease while it is away.
+	// ReplicaAcks is how many replicas must confirm an acquisition or a renewal, within half the OperationTimeout. With too few the result
+	// is inconclusive. If they and the primary are a majority of a fixed set of servers, a partitioned primary cannot renew leases: set 1
+	// for Sentinel or a Cluster with two replicas. With a single replica, no lease can be held while that replica is down.
 	//
-	// It needs WAIT, and the client of a server, of Sentinel or of a Cluster. Default: 0.
+	// It needs WAIT, and a standalone, Sentinel or Cluster client. Default: 0.
 	ReplicaAcks int
 
-	// NoHistory keeps elections from storing their last terms in Redis: see Manager.History. Default: they store them.
+	// NoHistory stops elections from storing their recent terms in Redis: see Manager.History. Default: they store them.
 	NoHistory bool
 
-	// Observer receives the events of leases: when they are acquired, refused, renewed, lost and released, and how
-	// long that took. Default: none.
+	// Observer receives an event when leases are acquired, refused, renewed, lost and released, with how long that took. Default: none.
 	Observer Observer
 
-	// Logger gets losses at level 0, and details at level 1 and above. It never gets tokens.
+	// Logger receives losses at level 0, and details at level 1 and above. Tokens are never logged.
 	//
-	// Default: no logs, except for two warnings of a Lock or Do that waits: that Redis is away or refuses the password, and that the
-	// call may be inside a Do for the same key. They go to the default logger of package slog, each once a minute at most.
+	// Default: no logs, except for two warnings from a waiting Lock or Do: that Redis is unavailable or rejects the password, and that the
+	// call may be inside a Do for the same key. They go to slog's default logger, each once a minute at most.
 	Logger logr.Logger
 }
 
-// MaxExpiry is the longest TTL of a lease.
+// MaxExpiry is the maximum lease TTL.
 const MaxExpiry = 100 * 365 * 24 * time.Hour
 
 // maxOperationTimeout is so small that sums and multiples of a timeout do not overflow.
@@ -130,7 +128,7 @@ func (c Config) validate() error {
 		return invalid("Config.RetryDelay", c.RetryDelay, "it must not be negative")
 	}
 	if c.DriftFactor < 0 || c.DriftFactor >= 1 || math.IsNaN(c.DriftFactor) {
-		return invalid("Config.DriftFactor", c.DriftFactor, "it must be a share of the TTL, from 0 to below 1")
+		return invalid("Config.DriftFactor", c.DriftFactor, "it must be a fraction of the TTL, from 0 to below 1")
 	}
 	if err := checkTTL("Config.Expiry", c.Expiry, c.DriftFactor); err != nil {
 		return err

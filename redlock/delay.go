@@ -13,24 +13,25 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/witness"
 )
 
-// WithLockDelay keeps a lease that has vanished from being free, as the lock-delay of Chubby and Consul does. If it was deleted or
-// evicted, or Redis has restarted or failed over, its holder may still work. Then nobody acquires the lease until it must have
-// ended, or that holder has called Unlock: so call Unlock also after a loss, when the work has stopped. Meanwhile Lock waits, and
-// TryLock fails: see DelayOf. For the same reason a lease that could not be renewed is not released before Unlock or the end of its
-// TTL. Elections use this option.
+// WithLockDelay blocks a lease that has disappeared from Redis, like the lock-delay in Chubby and Consul. After a deletion, an eviction, or
+// a Redis restart or failover, the holder may still be working. So no client can acquire the lease until it would have expired, or until
+// that holder calls Unlock. Meanwhile Lock waits, and TryLock fails: see DelayOf.
 //
-// All contenders need it, each with one Witness for all its Locks. A delay lasts for one TTL, so Extend renews for the TTL of the
-// Lock at most. See Config.Volatile for a Redis that may lose everything while no Witness is left.
+// Call Unlock even after a loss, once the work has stopped. A lease that could not be renewed is not released until Unlock or the end of
+// its TTL. Elections use this option.
 //
-// It keeps two more keys in Redis: for the Lock "x" they are "x:term", which is never deleted, and "x:timer". The suffix ":lease"
-// is dropped first, so the Locks "x" and "x:lease" share these keys, and block each other. Use "x:term", "x:timer" and "x:history"
-// for nothing else. On a Cluster the key needs a hash tag.
+// All contenders need the option, each with one Witness for all its Locks. A delay lasts for one TTL, so Extend renews for the Lock's TTL
+// at most. See Config.Volatile for a Redis that may lose everything while no Witness is left.
+//
+// It keeps two more keys in Redis: for the Lock "x" they are "x:term", which is never deleted, and "x:timer". The suffix ":lease" is
+// dropped first, so the Locks "x" and "x:lease" share these keys, and block each other. Do not use "x:term", "x:timer" or "x:history" for
+// anything else. On a Cluster the key needs a hash tag.
 func WithLockDelay(w *Witness) LockOption {
 	return func(o *lockOptions) { o.witness = w }
 }
 
-// DelayOf returns the remaining time of the lock delay that has refused an acquisition, and 0 for other errors. The delay may end
-// earlier, with the notice of a release.
+// DelayOf returns the remaining time of the lock delay that blocked an acquisition, and 0 for other errors. The delay may end early with a
+// release notification.
 func DelayOf(err error) time.Duration {
 	if q := (*QuorumError)(nil); errors.As(err, &q) {
 		return q.delay
@@ -38,8 +39,8 @@ func DelayOf(err error) time.Duration {
 	return 0
 }
 
-// TryLockAfterDelay is like TryLock, but waits for the end of a lock delay. Use it for a job that may be skipped only if another
-// process runs it.
+// TryLockAfterDelay is like TryLock, but waits for a lock delay to end. Use it for a job that may be skipped only if another process runs
+// it.
 func (l *Lock) TryLockAfterDelay(ctx context.Context) error {
 	err := l.TryLock(ctx)
 	if DelayOf(err) == 0 {

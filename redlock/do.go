@@ -9,16 +9,16 @@ import (
 )
 
 // Do runs fn while it holds the lease at key. It waits for the lease like [Lock.Lock], renews it every third of its TTL unless
-// WithAutoRenew is given, and releases it when fn returns or panics. A deadline of ctx also ends fn, so use [WithMaxWait] to limit
+// WithAutoRenew is given, and releases it when fn returns or panics. A deadline on ctx also applies to fn, so use [WithMaxWait] to limit
 // only the wait.
 //
-// The context of fn is cancelled with cause ErrLockLost when the lease is lost, and carries the fencing token: see
-// FencingTokenFrom. Do returns the error of fn, joined with ErrLockLost if the lease was lost meanwhile. If the lease
-// is not acquired, fn does not run, and Do returns the error of Lock. Unlike [Lock.Unlock], Do does not wait for the release on a
-// node that is much farther than the majority.
+// fn's context is cancelled with cause ErrLockLost when the lease is lost, and carries the fencing token: see FencingTokenFrom. Do returns
+// fn's error, joined with ErrLockLost if the lease was lost meanwhile. If the lease is not acquired, fn does not run, and Do returns Lock's
+// error. Unlike [Lock.Unlock], Do does not wait for the release on a node that is much farther away than the majority.
 //
-// Do is not reentrant. With the context of fn, another Do or Lock for the same key returns ErrAlreadyHeld at once. With a context that
-// has another cancellation it waits, because it may be in a goroutine that outlives fn. After half a TTL it warns: see Config.Logger.
+// Do is not reentrant. With fn's context, another Do or Lock for the same key returns ErrAlreadyHeld immediately. With a context that has a
+// different cancellation, the call waits, because it may be in a goroutine that outlives fn. After half a TTL it logs a warning: see
+// Config.Logger.
 func (m *Manager) Do(ctx context.Context, key string, fn func(ctx context.Context) error, opts ...LockOption) (err error) {
 	if fn == nil {
 		return invalid("fn", "nil", "there is nothing to do")
@@ -50,8 +50,8 @@ func (m *Manager) Do(ctx context.Context, key string, fn func(ctx context.Contex
 	return fn(context.WithValue(work, callKey{}, c))
 }
 
-// FencingTokenFrom returns the fencing token of the lease under which Manager.Do runs a function, from the context of
-// that function. It reports false for any other context, and without fencing.
+// FencingTokenFrom returns the fencing token of the lease under which Manager.Do runs a function, from that function's context. It reports
+// false for any other context, and without fencing.
 func FencingTokenFrom(ctx context.Context) (token uint64, ok bool) {
 	if c, isInDo := ctx.Value(callKey{}).(*call); isInDo {
 		token = c.lock.FencingToken()

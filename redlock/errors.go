@@ -11,10 +11,10 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// Callers check for these errors. They are wrapped with the operation and the key, so use errors.Is.
+// These errors are wrapped with the operation and the key, so check for them with errors.Is.
 var (
-	// ErrNotAcquired means that another client holds the lease, or that too few nodes answered. QuorumError.Contended
-	// distinguishes the two.
+	// ErrNotAcquired means that another client holds the lease, or that too few nodes responded. QuorumError.Contended distinguishes the
+	// two.
 	ErrNotAcquired = errors.New("lease not acquired")
 
 	// ErrAlreadyHeld means that this Lock already holds the lease, or that the call is inside a Manager.Do that holds it.
@@ -30,8 +30,7 @@ var (
 	// counter. Use WithQuorumFencing instead.
 	ErrFencingUnsupported = errors.New("WithFencingToken needs one Redis: use WithQuorumFencing with Redlock")
 
-	// ErrInconclusive means that too few nodes answered to know the result. A lease that was held is still held, except
-	// after Unlock.
+	// ErrInconclusive means that too few nodes responded to determine the result. A lease that was held is still held, except after Unlock.
 	ErrInconclusive = errors.New("too few nodes answered")
 
 	// ErrBusy means that another goroutine is in TryLock or Lock on this Lock.
@@ -45,7 +44,7 @@ var (
 // Depending on the operation, it unwraps to
 //   - ErrNotAcquired for an acquisition;
 //   - ErrLockLost for a renewal, a release, SetMetadata, Store or Supersede if the lease is lost;
-//   - ErrInconclusive for all others, if too few nodes answered, and for a release if it is unknown whether the lease was lost;
+//   - ErrInconclusive for all others, if too few nodes responded, and for a release if it is unknown whether the lease was lost;
 //   - nothing for a release that a majority confirmed.
 type QuorumError struct {
 	// Operation is "acquire", "extend", "release", "read", "announce", "set metadata", "request release" and so on.
@@ -53,7 +52,7 @@ type QuorumError struct {
 
 	Succeeded  int           // The operation succeeded on this many nodes.
 	Required   int           // The operation had to succeed on this many nodes.
-	NodeErrors map[int]error // NodeErrors has the errors by the index of the node. A node that refused has none.
+	NodeErrors map[int]error // NodeErrors is keyed by node index. A node that only refused the lease has no entry.
 
 	key     string
 	nodes   int           // The Manager has this many nodes.
@@ -65,16 +64,16 @@ type QuorumError struct {
 	cause   error
 }
 
-// Contended reports whether an acquisition failed because other holders have the lease on so many nodes that no majority was
-// left. Otherwise too few nodes answered.
+// Contended reports whether an acquisition failed because other holders have the lease on so many nodes that no majority was left.
+// Otherwise too few nodes responded.
 func (e *QuorumError) Contended() bool {
 	return e.Operation == "acquire" && e.refused > e.nodes-e.Required
 }
 
-// Refusal returns the error of a contended TryLock. It is for a wrapper that finds under the lease that another holder has done the
-// work, and whose callers test for contention.
+// Refusal returns the error of a contended TryLock. It is for a wrapper that finds, while holding the lease, that another holder has done
+// the work, and whose callers test for contention.
 //
-// Deprecated: It serves the cron modules. Return an error of your own, or wrap ErrNotAcquired.
+// Deprecated: It exists for the cron modules. Return an error of your own, or wrap ErrNotAcquired.
 func (l *Lock) Refusal() error { return l.contention() }
 
 // contention returns the error of an attempt that every node has refused.
@@ -83,10 +82,10 @@ func (l *Lock) contention() *QuorumError {
 	return &QuorumError{Operation: "acquire", Required: l.m.Quorum(), key: l.key, nodes: n, refused: n, cause: ErrNotAcquired}
 }
 
-// Split reports whether a majority of the nodes answered an acquisition, and others had the lease on some of them. Unless one of
-// those holds it, contenders have collided, and another attempt may succeed soon.
+// Split reports whether a majority of the nodes responded to an acquisition, and others had the lease on some of them. Unless one of those
+// holds it, contenders have collided, and another attempt may succeed soon.
 //
-// Deprecated: It serves elections. TryLock and Lock try again after a collision by themselves; use Contended.
+// Deprecated: It exists for elections. TryLock and Lock retry automatically after a collision; use Contended.
 func (e *QuorumError) Split() bool {
 	return e.Operation == "acquire" && e.refused > 0 && len(e.NodeErrors) < e.Required
 }
@@ -117,8 +116,8 @@ func (e *QuorumError) refusesPassword() bool {
 	return refused > e.nodes-e.Required
 }
 
-// Gone reports whether a call of the holder, such as a renewal or a release, failed because a majority of the nodes no longer has the
-// lease: it was deleted, or the nodes lost their data. Otherwise too few nodes answered.
+// Gone reports whether a call by the holder, such as a renewal or a release, failed because a majority of the nodes no longer has the
+// lease: it was deleted, or the nodes lost their data. Otherwise too few nodes responded.
 func (e *QuorumError) Gone() bool {
 	ofHolder := slices.Contains([]string{"extend", "release", opSetMetadata, opStore, opSupersede}, e.Operation)
 	return ofHolder && e.refused > e.nodes-e.Required
@@ -155,7 +154,7 @@ func (e *QuorumError) Error() string {
 // Unwrap returns the error that QuorumError documents for the operation.
 func (e *QuorumError) Unwrap() error { return e.cause }
 
-// LossReason says why a lease was lost, in the words of logs and metrics.
+// LossReason says why a lease was lost, as shown in logs and metrics.
 type LossReason string
 
 const (
@@ -169,7 +168,7 @@ const (
 	LossGone LossReason = "gone"
 )
 
-// ReasonForLoss returns the reason in the error of a lost lease: that of Lock.Err, or of an EventLost.
+// ReasonForLoss returns the reason for a lost lease, given the error from Lock.Err or an EventLost.
 func ReasonForLoss(err error) LossReason {
 	var q *QuorumError
 	switch {

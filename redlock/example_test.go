@@ -13,7 +13,7 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// startRedis starts an embedded Redis for the examples, and returns a client of it.
+// startRedis starts an embedded Redis for the examples, and returns a client for it.
 func startRedis() (rdb *redis.Client, stop func()) {
 	s := miniredis.NewMiniRedis()
 	if err := s.Start(); err != nil {
@@ -26,7 +26,7 @@ func startRedis() (rdb *redis.Client, stop func()) {
 	}
 }
 
-// One Redis, and a fencing token with which the protected resource refuses outdated writes.
+// One Redis, and a fencing token with which the protected resource rejects stale writes.
 func ExampleNewSingle() {
 	rdb, stop := startRedis()
 	defer stop()

@@ -9,16 +9,16 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 )
 
-// Extend renews the lease once, with a TTL of ttl from now. The TTL of the lock stays as it was for later renewals.
-// Extend never creates a lease that a majority says it no longer has.
+// Extend renews the lease once, with a TTL of ttl from now. Later renewals still use the Lock's TTL. Extend never recreates a lease that a
+// majority says it no longer has.
 //
-// WithLockDelay and Config.RestartGuard wait for one TTL of the Lock after a loss of data. With either, a longer ttl counts as that
-// TTL, so that the lease cannot outlast the wait. ValidUntil has the result.
+// WithLockDelay and Config.RestartGuard wait for one TTL of the Lock after data loss. With either, a longer ttl is capped at that TTL, so
+// that the lease cannot outlast the wait. ValidUntil returns the result.
 //
 // It returns nil when a majority has renewed the lease for ttl at least. Otherwise the error is
 //   - ErrNotHeld if there is no lease;
-//   - ErrLockLost, mostly in a *QuorumError, if the lease is lost. It is also lost if too few nodes answer, unless
-//     WithRenewDeadline is set: then Extend tries again until the deadline;
+//   - ErrLockLost, usually in a *QuorumError, if the lease is lost. It is also lost if too few nodes respond, unless WithRenewDeadline is
+//     set: then Extend retries until the deadline;
 //   - ErrInconclusive if the lease is still held, but ctx ended first, or an unanswered earlier Extend may still shorten
 //     the lease.
 func (l *Lock) Extend(ctx context.Context, ttl time.Duration) error {

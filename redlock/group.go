@@ -19,7 +19,7 @@ type Member struct {
 	// ID identifies the Membership. It is random.
 	ID string
 
-	// Metadata is that of the member's latest Announce.
+	// Metadata comes from the member's latest Announce.
 	Metadata string
 
 	// TTL is the time until the member is removed if it does not call Announce again.
@@ -45,13 +45,12 @@ func (m *Manager) NewMembership(key string) *Membership {
 // ID returns the Member.ID of this member.
 func (s *Membership) ID() string { return s.id }
 
-// Announce adds the member to the group for ttl, or updates its metadata and TTL. It returns all members, including this one, in
-// the order of their IDs. If alert is true, it wakes every Watch on the group's key. A member cannot leave before its TTL ends,
-// but it can say in its metadata that it does.
+// Announce adds the member to the group for ttl, or updates its metadata and TTL. It returns all members, including this one, sorted by ID.
+// If alert is true, it wakes every Watch on the group's key. A member cannot leave before its TTL ends, but it can announce its departure
+// in its metadata.
 //
-// With a Redlock Manager the members are those that a majority of the nodes has. If too few nodes answer, Announce returns a
-// *QuorumError that is ErrInconclusive. The member may have been added nevertheless. A node where a script may not call TIME
-// fails with NOTIME.
+// With a Redlock Manager the members are those that a majority of the nodes has. If too few nodes respond, Announce returns a *QuorumError
+// that matches ErrInconclusive. The member may still have been added. A node where a script may not call TIME fails with NOTIME.
 func (s *Membership) Announce(ctx context.Context, metadata string, ttl time.Duration, alert bool) ([]Member, error) {
 	if len(metadata) > MaxMetadata {
 		return nil, invalid("metadata", fmt.Sprintf("%d bytes", len(metadata)), fmt.Sprintf(

@@ -13,8 +13,8 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// WithIdentity names the holder of a lease WithLockDelay, for Manager.History and Manager.RequestHandover. The history is one more
-// key, which ends in ":history". A Redis user without the right to it has the lease all the same.
+// WithIdentity names the holder of a lease WithLockDelay, for Manager.History and Manager.RequestHandover. The history is one more key,
+// which ends in ":history". A Redis user without permission for that key still gets the lease.
 func WithIdentity(identity string) LockOption {
 	return func(o *lockOptions) { o.identity = identity }
 }
@@ -33,18 +33,18 @@ const (
 	EndGone        EndReason = "gone"           // The lease was deleted, or Redis lost it.
 )
 
-// Term is one lease in a history. Its times are by the clocks of the holders.
+// Term is one lease in a history. Its times come from the holders' clocks.
 type Term struct {
 	Epoch    uint64    `json:"epoch"`    // Epoch is the fencing token.
-	Identity string    `json:"identity"` // Identity is cut after 256 bytes.
+	Identity string    `json:"identity"` // Identity is truncated to 256 bytes.
 	Start    time.Time `json:"start"`
 	End      time.Time `json:"end,omitzero"` // End is zero while the term lasts.
 	Reason   EndReason `json:"reason,omitempty"`
 }
 
-// SetEndReason sets what the history says of the next Unlock: EndSteppedDown or EndUnhealthy. Anything else is EndReleased.
+// SetEndReason sets the reason that the history records for the next Unlock: EndSteppedDown or EndUnhealthy. Anything else is EndReleased.
 //
-// Deprecated: It serves elections, which set the reason themselves. Use package election.
+// Deprecated: It exists for elections, which set the reason themselves. Use package election.
 func (l *Lock) SetEndReason(reason EndReason) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -114,8 +114,8 @@ func (e *historyEntry) recordEnding(ending wire.Ending, isLost bool) {
 	e.Store(&entry)
 }
 
-// History returns the last terms of the lease at key that had WithIdentity, the oldest first: about 100, of the last 30 days.
-// counterKey may be "". If too few nodes answer, the error is ErrInconclusive.
+// History returns the recent terms of the lease at key that had WithIdentity, oldest first: about 100, from the last 30 days. counterKey
+// may be "". If too few nodes respond, the error is ErrInconclusive.
 func (m *Manager) History(ctx context.Context, key, counterKey string) ([]Term, error) {
 	if err := m.checkReady(ctx); err != nil {
 		return nil, failed("read", key, err)

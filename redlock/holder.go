@@ -13,7 +13,7 @@ import (
 
 // Holder describes the holder of a lease, according to a majority of the nodes.
 type Holder struct {
-	// Metadata is that of WithMetadata, or of the holder's last SetMetadata.
+	// Metadata comes from WithMetadata or the holder's last SetMetadata.
 	Metadata string
 
 	// FencingToken is the token of the acquisition. It is 0 without fencing.
@@ -23,15 +23,15 @@ type Holder struct {
 	// package never creates.
 	TTL time.Duration
 
-	// Nodes is how many nodes were observed to have the lease. They are at least a majority.
+	// Nodes is how many nodes were observed to have the lease: at least a majority.
 	Nodes int
 }
 
 // MaxTTL is the Holder.TTL of a key that does not expire, or not within 292 years.
 const MaxTTL = wire.Forever
 
-// Holder returns who holds the lease at key. It reports held only if a majority of the nodes has the same acquisition. If too
-// few nodes answer, it returns a *QuorumError that is ErrInconclusive.
+// Holder returns who holds the lease at key. It reports held only if a majority of the nodes has the same acquisition. If too few nodes
+// respond, it returns a *QuorumError that matches ErrInconclusive.
 func (m *Manager) Holder(ctx context.Context, key string) (h Holder, held bool, err error) {
 	s, err := m.read(ctx, key, nil, prepareRead(key))
 	if err != nil {
@@ -98,8 +98,8 @@ func parseReading(a answer) (reading, error) {
 	return reading{value, wire.TTL(ms)}, nil
 }
 
-// TTL returns how long a majority of the nodes will have the key if it is not renewed, or 0 if no majority has it. It costs one
-// PTTL on each node, which is less than Holder. If too few nodes answer, it returns a *QuorumError that is ErrInconclusive.
+// TTL returns how long a majority of the nodes will have the key if it is not renewed, or 0 if no majority has it. It costs one PTTL on
+// each node, which is cheaper than Holder. If too few nodes respond, it returns a *QuorumError that matches ErrInconclusive.
 func (m *Manager) TTL(ctx context.Context, key string) (time.Duration, error) {
 	if key == "" {
 		return 0, invalid("key", `""`, "a lease needs a name")
@@ -151,8 +151,8 @@ func parseTTL(a answer) (time.Duration, error) {
 	return wire.TTL(ms), nil
 }
 
-// LastToken returns the highest fencing token from the counter at counterKey, or 0 if there has been none. With a Redlock Manager
-// this may be the token of an acquisition that failed.
+// LastToken returns the highest fencing token from the counter at counterKey, or 0 if there has been none. With a Redlock Manager this may
+// be the token of a failed acquisition.
 func (m *Manager) LastToken(ctx context.Context, counterKey string) (uint64, error) {
 	if counterKey == "" {
 		return 0, invalid("counterKey", `""`, "the counter needs a key")

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Lock is a handle for leases at one key. It holds one lease at a time, and can be used again after Unlock or a loss.
-// It is safe for concurrent use. Held, Lost, ValidUntil and FencingToken never wait for the network, not even while
-// another goroutine is in TryLock, Extend or Unlock.
+// Lock is a handle for leases at one key. It holds one lease at a time, and can be reused after Unlock or a loss. It is safe for concurrent
+// use. Held, Lost, ValidUntil and FencingToken never wait for the network, not even while another goroutine is in TryLock, Extend or
+// Unlock.
 type Lock struct {
 	m       *Manager
 	key     string
@@ -30,8 +30,8 @@ type Lock struct {
 // Key returns the key of the lease.
 func (l *Lock) Key() string { return l.key }
 
-// Held reports whether the lease is held at this moment. It compares clocks, so it is right even in the first call
-// after the process was stopped or suspended.
+// Held reports whether the lease is held at this moment. It compares clocks, so it is accurate even on the first call after the process was
+// stopped or suspended.
 func (l *Lock) Held() bool {
 	l.mu.Lock()
 	t := l.term
@@ -39,8 +39,7 @@ func (l *Lock) Held() bool {
 	return t != nil && l.refreshState(t) == held
 }
 
-// ValidUntil returns the end of the validity of the lease: its TTL less the allowance for clock drift. It returns the
-// zero Time if no lease is held.
+// ValidUntil returns when the lease's validity ends: its TTL minus the clock drift allowance. It returns the zero Time if no lease is held.
 func (l *Lock) ValidUntil() time.Time {
 	t, s := l.current()
 	if s != held {
@@ -51,9 +50,9 @@ func (l *Lock) ValidUntil() time.Time {
 	return t.until.Time()
 }
 
-// FencingToken returns the fencing token of the latest lease, even after its end. It returns 0 before the first
-// acquisition and without fencing. Each lease at the key has a higher token than the one before.
-// The protected resource must refuse every token that is lower than the highest one that it has accepted.
+// FencingToken returns the fencing token of the latest lease, even after it has ended. It returns 0 before the first acquisition and
+// without fencing. Each lease at the key has a higher token than the one before. The protected resource must reject any token lower than
+// the highest that it has accepted.
 func (l *Lock) FencingToken() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -63,9 +62,9 @@ func (l *Lock) FencingToken() uint64 {
 	return l.term.fence
 }
 
-// Lost returns a channel that is closed when the lease is lost: when a majority no longer has it, when it could not be
-// renewed, and at the latest when its validity ends. That is before the key can expire in Redis. Unlock does not close
-// the channel. Each lease has its own channel. Before the first acquisition Lost returns that of the first lease.
+// Lost returns a channel that is closed when the lease is lost: when a majority no longer has it, when it could not be renewed, and at the
+// latest when its validity ends. That is before the key can expire in Redis. Unlock does not close the channel. Each lease has its own
+// channel. Before the first acquisition, Lost returns the first lease's channel.
 func (l *Lock) Lost() <-chan struct{} {
 	t, _ := l.current()
 	l.mu.Lock()
@@ -73,8 +72,8 @@ func (l *Lock) Lost() <-chan struct{} {
 	return t.lost.channel()
 }
 
-// Err returns why the latest lease ended: an error that is ErrLockLost if it was lost, and ErrNotHeld if it was
-// released. It returns nil while a lease is held, and before the first acquisition.
+// Err returns why the latest lease ended: an error that matches ErrLockLost if it was lost, and ErrNotHeld if it was released. It returns
+// nil while a lease is held, and before the first acquisition.
 func (l *Lock) Err() error {
 	t, _ := l.current()
 	l.mu.Lock()
@@ -82,8 +81,8 @@ func (l *Lock) Err() error {
 	return t.endErr
 }
 
-// Context returns a copy of parent that is cancelled when the lease ends. Its cause is ErrLockLost after a loss, and
-// ErrNotHeld after Unlock or if no lease is held. Call the CancelFunc to free the resources of the context.
+// Context returns a copy of parent that is cancelled when the lease ends. Its cause is ErrLockLost after a loss, and ErrNotHeld after
+// Unlock or if no lease is held. Call the CancelFunc to free the context's resources.
 func (l *Lock) Context(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(parent)
 	t, _ := l.current()

@@ -31,7 +31,7 @@ func (m Mode) String() string {
 	return "single"
 }
 
-// Manager makes Locks over one set of Redis nodes. It is safe for concurrent use.
+// Manager creates Locks over one set of Redis nodes. It is safe for concurrent use.
 type Manager struct {
 	cfg       Config
 	peers     []*peer
@@ -150,14 +150,14 @@ func (m *Manager) Mode() Mode {
 // Quorum returns the number of nodes that must agree.
 func (m *Manager) Quorum() int { return quorum.Of(len(m.peers)) }
 
-// Validity returns how long a lease with the given TTL is valid, from before the first command was sent: the TTL less
-// the allowance for clock drift. It is negative if the TTL is too short.
+// Validity returns how long a lease with the given TTL is valid, from before the first command was sent: the TTL minus the clock drift
+// allowance. It is negative if the TTL is too short.
 func (m *Manager) Validity(ttl time.Duration) time.Duration {
 	return quorum.Validity(ttl, 0, m.cfg.DriftFactor)
 }
 
-// NewLock returns a handle for leases at key. It does not use the network. TryLock and Lock report a bad key or option.
-// A handle holds one lease at a time.
+// NewLock returns a handle for leases at key. It does not use the network. TryLock and Lock report an invalid key or option. A handle holds
+// one lease at a time.
 func (m *Manager) NewLock(key string, opts ...LockOption) *Lock {
 	l := &Lock{m: m, key: key, keyArg: key}
 	l.reporter = m.newReporter(key)
@@ -178,12 +178,12 @@ func (m *Manager) NewLock(key string, opts ...LockOption) *Lock {
 	return l
 }
 
-// Close ends the work of the Manager. Operations in progress, and Locks that wait, return ErrClosed. An acquisition in
-// progress is undone. Renewals end, and leases that are held are left to expire: their Locks report the loss in time. The
-// clients stay open, because they belong to the caller. Close may be called again.
+// Close shuts down the Manager. Operations in progress and waiting Locks return ErrClosed. An acquisition in progress is undone. Renewals
+// stop, and held leases are left to expire: their Locks report the loss in time. The clients stay open, because they belong to the caller.
+// Close may be called again.
 //
-// Close waits for commands that are not answered, and for the Observer and the Logger, for twice the OperationTimeout
-// at most. It returns an error if one of them is still busy then.
+// Close waits up to twice the OperationTimeout for in-flight commands, the Observer and the Logger. It returns an error if any of them is
+// still busy then.
 func (m *Manager) Close() error {
 	m.mu.Lock()
 	if !m.closing {
@@ -211,7 +211,7 @@ func (m *Manager) Close() error {
 	return err
 }
 
-// Done returns a channel that is closed when Close is called. Work that serves the Manager can end with it.
+// Done returns a channel that is closed when Close is called. Use it to stop background work along with the Manager.
 func (m *Manager) Done() <-chan struct{} { return m.ctx.Done() }
 
 // describeUnfinished says what is still in progress when Close gives up.

@@ -9,14 +9,14 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// SetMetadata replaces the metadata of the lease that this Lock holds. The fencing token and the TTL stay the same. metadata may
-// have up to MaxMetadata bytes. The next lease begins with the metadata of WithMetadata again.
+// SetMetadata replaces the metadata of the lease that this Lock holds. The fencing token and the TTL stay the same. metadata may have up to
+// MaxMetadata bytes. The next lease begins with the WithMetadata value again.
 //
 // It returns nil when a majority of the nodes has stored the metadata. Manager.Holder then returns it, and every Watch with
 // Metadata set is woken. It returns ErrNotHeld if there is no lease, and ErrLockLost if the lease is lost.
 //
-// If too few nodes answer, it returns a *QuorumError that is ErrInconclusive; if ctx ends first, the error of ctx. The lease is
-// then still held, and Holder may return the old or the new metadata. Call SetMetadata again. Of concurrent calls the last wins.
+// If too few nodes respond, it returns a *QuorumError that matches ErrInconclusive; if ctx ends first, ctx's error. The lease is then still
+// held, and Holder may return the old or the new metadata. Call SetMetadata again. With concurrent calls, the last one wins.
 func (l *Lock) SetMetadata(ctx context.Context, metadata string) error {
 	if l.invalid != nil {
 		return l.invalid

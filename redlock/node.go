@@ -13,27 +13,26 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// Node is the part of a go-redis client that every Redis node must have. *redis.Client, *redis.ClusterClient,
-// *redis.Ring, redis.UniversalClient and the auto-pipelining client are Nodes. A Ring of several shards is refused, and so is a
-// *redis.MultiDBClient: each of them may change to another server by itself, so that a lease has two holders.
+// Node is the part of a go-redis client that every Redis node must have. *redis.Client, *redis.ClusterClient, *redis.Ring,
+// redis.UniversalClient and the auto-pipelining client are Nodes. A Ring of several shards is rejected, and so is a *redis.MultiDBClient:
+// either may switch servers on its own, which can give a lease two holders.
 //
-// A Manager also uses these methods if the client has them: Process, to call scripts by their digest, and to send no
-// command twice; Pipeline, to send several commands in one round trip; Subscribe, to learn of releases; and ReloadState of
-// a Cluster client, after a failover. Without Process, Extend returns ErrInconclusive while a copy of an earlier, shorter
-// renewal may still arrive.
+// A Manager also uses these methods if the client has them: Process, to call scripts by their digest, and to avoid sending a command twice;
+// Pipeline, to send several commands in one round trip; Subscribe, for release notifications; and a Cluster client's ReloadState, after a
+// failover. Without Process, Extend returns ErrInconclusive while a copy of an earlier, shorter renewal may still arrive.
 //
-// Give a Cluster client itself, and not its auto-pipelining client, which cannot reload the state.
+// Pass a Cluster client itself, not its auto-pipelining client, which cannot reload the state.
 //
-// Clients are used as they are, with their hooks, limits and timeouts, and are never closed. Config.OperationTimeout bounds
-// the wait of an operation, but the client may wait longer: then the command keeps a goroutine and a connection. Set a ReadTimeout, or
-// ContextTimeoutEnabled. Leases need connections, so do not share a client with blocking commands that take the whole pool.
+// Clients are used as they are, with their hooks, limits and timeouts, and are never closed. Config.OperationTimeout limits how long an
+// operation waits, but the client may wait longer: then the command ties up a goroutine and a connection. Set a ReadTimeout, or
+// ContextTimeoutEnabled. Leases need connections, so do not share a client with blocking commands that exhaust the pool.
 //
 // Before go-redis v9.24, disable the client's MaintNotificationsConfig. During a provider's maintenance, those versions can give one
 // connection to two commands, so that a held lock is granted again.
 //
-// Hooks get commands that share a round trip as one pipeline, without the values of any caller's context. So a hook that takes a
-// tenant's prefix for keys from the context gives a lease two holders: put the tenant into the key instead. A fixed prefix works. To
-// trace a lock, put a span around the call. See https://github.com/ndyakov/go-redlock/blob/main/docs/locks.md#hooks-of-your-client.
+// Hooks get commands that share a round trip as one pipeline, without the values of any caller's context. So a hook that takes a tenant's
+// key prefix from the context gives a lease two holders: put the tenant into the key instead. A fixed prefix works. To trace a lock, put a
+// span around the call. See https://github.com/ndyakov/go-redlock/blob/main/docs/locks.md#hooks-of-your-client.
 type Node interface {
 	SetNX(ctx context.Context, key string, value any, expiration time.Duration) *redis.BoolCmd
 	Eval(ctx context.Context, script string, keys []string, args ...any) *redis.Cmd

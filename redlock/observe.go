@@ -11,13 +11,13 @@ import (
 // Observer receives the events of a Manager's leases, for metrics, traces and logs: see Config.Observer. Package redlockprom
 // has one for Prometheus.
 type Observer interface {
-	// Observe is called for each event, in a goroutine of its own. So a slow Observe delays no lease. But at most 10,000
-	// events wait for it; further ones are dropped: see Event.Dropped. It must not call Manager.Close.
+	// Observe is called for each event, in a separate goroutine, so a slow Observe never delays a lease. Up to 10,000 events are queued,
+	// and further ones are dropped: see Event.Dropped. Observe must not call Manager.Close.
 	Observe(Event)
 }
 
-// Event is a change of a lease. A Manager reports one event at a time. The events of one lease are in order: Acquired, any
-// number of Renewed and Missed, then Lost or Released.
+// Event is a change to a lease. A Manager reports one event at a time. The events of one lease are in order: Acquired, any number of
+// Renewed and Missed, then Lost or Released.
 type Event struct {
 	Kind EventKind
 	Key  string // Key is the key of the lease.
@@ -42,12 +42,12 @@ type Event struct {
 type EventKind int
 
 const (
-	// EventWaiting means that a call of Lock has to wait, because somebody else has the lease or is before it in the queue, or because
-	// too few nodes answer. It occurs once per call at most, and EventWaited follows. Duration is the time since the call.
+	// EventWaiting means that a Lock call has to wait, because another client holds the lease or is ahead in the queue, or because too few
+	// nodes respond. It occurs once per call at most, and EventWaited follows. Duration is the time since the call.
 	EventWaiting EventKind = iota + 1
 
-	// EventWaited means that a call of Lock no longer waits. Acquired or Refused follows. Duration is the time from the call to the
-	// beginning of the attempt that acquired the lease, or to the end of the call.
+	// EventWaited means that a Lock call has stopped waiting. Acquired or Refused follows. Duration is the time from the call to the start
+	// of the attempt that acquired the lease, or to the end of the call.
 	EventWaited
 
 	// EventAcquired means that TryLock or Lock has acquired the lease. Duration is the time since the call.
@@ -61,12 +61,12 @@ const (
 	// confirmation.
 	EventRenewed
 
-	// EventMissed means that too few nodes answered an attempt to renew the lease. It is still held, and another attempt follows.
-	// Duration is the time that the attempt took. Err is an ErrInconclusive.
+	// EventMissed means that too few nodes responded to a renewal attempt. The lease is still held, and another attempt follows. Duration
+	// is the time that the attempt took. Err matches ErrInconclusive.
 	EventMissed
 
-	// EventLost means that the lease is lost. Duration is the time since the acquisition or the last renewal. Err is an ErrLockLost. If
-	// a renewal failed, it is also a *QuorumError: see QuorumError.Gone.
+	// EventLost means that the lease is lost. Duration is the time since the acquisition or the last renewal. Err matches ErrLockLost. If a
+	// renewal failed, it is also a *QuorumError: see QuorumError.Gone.
 	EventLost
 
 	// EventReleased means that Unlock has released a lease that was held, and returns Err. Duration is the time that Unlock took.

@@ -8,10 +8,10 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 )
 
-// MaxMetadata is the maximum size of the metadata of a lease, in bytes.
+// MaxMetadata is the maximum size of a lease's metadata, in bytes.
 const MaxMetadata = 64 << 10
 
-// LockOption configures one Lock. TryLock and Lock report a bad value.
+// LockOption configures one Lock. TryLock and Lock report an invalid value.
 type LockOption func(*lockOptions)
 
 type lockOptions struct {
@@ -31,53 +31,51 @@ type lockOptions struct {
 	autoRenew, deadline, fenced, agreed, limitsWait bool
 }
 
-// WithExpiry sets the TTL of the leases of this Lock. The default is Config.Expiry.
+// WithExpiry sets the TTL of this Lock's leases. The default is Config.Expiry.
 func WithExpiry(d time.Duration) LockOption {
 	return func(o *lockOptions) { o.expiry = d }
 }
 
-// WithAttempts sets the number of attempts of TryLock. The default is Config.Attempts. It does not limit Lock and Do: see
-// [WithMaxWait].
+// WithAttempts sets the number of TryLock attempts. The default is Config.Attempts. It does not limit Lock and Do: see [WithMaxWait].
 func WithAttempts(n int) LockOption {
 	return func(o *lockOptions) { o.attempts = n }
 }
 
-// WithMaxWait limits how long [Manager.Do] and [Lock.Lock] wait for the lease. Zero means no wait: they try once. Unlike a deadline of the
-// context, it does not limit the work. Without it they wait until their context ends.
+// WithMaxWait limits how long [Manager.Do] and [Lock.Lock] wait for the lease. Zero means no wait: they try once. Unlike a context
+// deadline, it does not limit the work. Without it they wait until their context ends.
 //
-// When the time is up they try a last time, which takes up to Config.OperationTimeout if Redis is silent. If that fails, they return
-// its *QuorumError, which is ErrNotAcquired. [QuorumError.Contended] tells another holder from an outage.
+// When the time is up they make one last attempt, which takes up to Config.OperationTimeout if Redis is unresponsive. If that fails, they
+// return its *QuorumError, which matches ErrNotAcquired. [QuorumError.Contended] distinguishes contention from an outage.
 //
-// On Redlock, a try is repeated up to five times if contenders have split the nodes, so that one of them gets the lease. That takes
-// milliseconds. While a node is silent, each repetition can take two OperationTimeouts.
+// On Redlock, an attempt is retried up to five times if contenders have split the nodes, so that one of them gets the lease. That takes
+// milliseconds. While a node is unresponsive, each retry can take two OperationTimeouts.
 func WithMaxWait(d time.Duration) LockOption {
 	return func(o *lockOptions) { o.maxWait, o.limitsWait = d, true }
 }
 
-// WithAutoRenew renews the lease in the background, every interval, from its acquisition until Unlock or loss. A third
-// of the TTL is usual, so that there is time for more than one renewal before the lease ends.
+// WithAutoRenew renews the lease in the background, every interval, from its acquisition until Unlock or loss. A third of the TTL is
+// typical, so that there is time for more than one renewal before the lease expires.
 //
-// A renewal that too few nodes answer is repeated until the validity of the lease ends, or until WithRenewDeadline.
-// Then the lease is lost.
+// If too few nodes respond, a renewal is retried until the lease's validity ends, or until WithRenewDeadline. Then the lease is lost.
 func WithAutoRenew(interval time.Duration) LockOption {
 	return func(o *lockOptions) { o.renewEvery, o.autoRenew = interval, true }
 }
 
-// WithRenewDeadline limits how long a renewal by WithAutoRenew or Extend is retried if too few nodes answer: until d after
-// the last successful renewal. Then the lease is lost. The deadline must lie within the validity of the lease.
+// WithRenewDeadline limits how long a renewal by WithAutoRenew or Extend is retried if too few nodes respond: until d after the last
+// successful renewal. Then the lease is lost. The deadline must be within the lease's validity.
 func WithRenewDeadline(d time.Duration) LockOption {
 	return func(o *lockOptions) { o.renewDeadline, o.deadline = d, true }
 }
 
-// WithRenewalTimer calls observe with the duration of every renewal, from its first attempt until it is confirmed or the lease
-// is lost. It is meant for a histogram: observe must return at once, and must not call the Lock.
+// WithRenewalTimer calls observe with the duration of every renewal, from its first attempt until it is confirmed or the lease is lost. It
+// is meant for a histogram: observe must return immediately, and must not call the Lock.
 //
-// Deprecated: It serves the metrics of elections. Use Config.Observer, which has no such limits.
+// Deprecated: It exists for election metrics. Use Config.Observer, which has no such limits.
 func WithRenewalTimer(observe func(time.Duration)) LockOption {
 	return func(o *lockOptions) { o.onRenewal = observe }
 }
 
-// WithFencingToken gives each lease a fencing token that is greater than all before, from the counter at counterKey. Never delete the
+// WithFencingToken gives each lease a fencing token greater than all earlier ones, from the counter at counterKey. Never delete the
 // counter. On a Redis Cluster both keys need the same hash tag.
 //
 // It is for one Redis. With a Redlock Manager, whose nodes have no common counter, TryLock and Lock return ErrFencingUnsupported.
@@ -86,25 +84,24 @@ func WithFencingToken(counterKey string) LockOption {
 	return func(o *lockOptions) { o.counterKey, o.fenced = counterKey, true }
 }
 
-// WithQuorumFencing gives each lease a fencing token that is greater than all before, from the counter at counterKey. It is
-// for one Redis and for Redlock. Never delete the counter. On a Redis Cluster both keys need the same hash tag.
+// WithQuorumFencing gives each lease a fencing token greater than all earlier ones, from the counter at counterKey. It is for one Redis and
+// for Redlock. Never delete the counter. On a Redis Cluster both keys need the same hash tag.
 //
-// On one Redis, the command that acquires the lease also counts the token. With Redlock a majority of the nodes agrees on the
-// token, which takes a second round of commands if a node knows a higher one than this Lock or its WithFenceFloor.
+// On one Redis, the command that acquires the lease also increments the counter. With Redlock a majority of the nodes agrees on the token,
+// which takes a second round trip if a node knows a higher one than this Lock or its WithFenceFloor.
 //
-// Tokens grow in the order of the leases, whatever the clocks do, as long as the nodes keep what they have
-// acknowledged: set appendfsync always, and keep out a node that has lost its data. Any two majorities have a node in
-// common, which knows the greater token. A failed acquisition may leave a gap.
+// Tokens increase with each lease, regardless of clocks, as long as the nodes persist acknowledged writes: set appendfsync always, and do
+// not let a node rejoin without its data. Any two majorities have a node in common, which knows the greater token. A failed acquisition may
+// leave a gap.
 //
 // On one Redis many locks can share a counter. With Redlock each needs its own, or an attempt for a free lock may fail.
 func WithQuorumFencing(counterKey string) LockOption {
 	return func(o *lockOptions) { o.counterKey, o.agreed = counterKey, true }
 }
 
-// WithFenceFloor calls floor before every attempt to acquire the lease, for a number that the fencing token must
-// exceed. Return the highest token that the protected resource has accepted: then a counter that Redis has lost cannot
-// issue an old token again. If floor returns an error, the acquisition fails. The context of floor ends after the TTL of the Lock
-// at the latest.
+// WithFenceFloor calls floor before every attempt to acquire the lease, for a number that the fencing token must exceed. Return the highest
+// token that the protected resource has accepted: Redis then cannot reissue an old token after losing its counter. If floor returns an
+// error, the acquisition fails. floor's context ends after the Lock's TTL at the latest.
 func WithFenceFloor(floor func(ctx context.Context) (uint64, error)) LockOption {
 	return func(o *lockOptions) { o.fenceFloor = floor }
 }

@@ -11,14 +11,14 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// Unlock releases the lease on every node. It deletes the key only where the token is its own, so it never touches the
-// lease of another holder. From the start of Unlock the lease is not held, whatever the outcome. Unlock takes the
-// OperationTimeout at most, or twice as long if it needs a new connection or ends a lock delay. With a lock delay it waits longer
-// for a slow Redis: see Config.OperationTimeout. It is not stopped by the end of ctx.
+// Unlock releases the lease on every node. It deletes the key only where the token is its own, so it never touches another holder's lease.
+// From the start of Unlock the lease is not held, whatever the outcome. Unlock takes the OperationTimeout at most, or twice as long if it
+// needs a new connection or ends a lock delay. With a lock delay it waits longer for a slow Redis: see Config.OperationTimeout. Cancelling
+// ctx does not stop it.
 //
 // Unlock waits for every node that is not known to be down or too slow, but the next holder waits only for a majority. It returns nil if
 // every node confirmed. Otherwise the error is
-//   - a *QuorumError that is not ErrLockLost if a majority confirmed, but a node failed or did not answer within the
+//   - a *QuorumError that does not match ErrLockLost if a majority confirmed, but a node failed or did not respond within the
 //     OperationTimeout. Such a node is released in the background;
 //   - ErrLockLost if the lease was lost before, or no majority confirmed that it still had the lease;
 //   - ErrInconclusive if the lease is released, but its loss cannot be ruled out, because a reply was lost;
@@ -68,7 +68,7 @@ func (l *Lock) unlock(ctx context.Context, ending *wire.Ending, wait releaseWait
 	return err
 }
 
-// UnlockAfter is Unlock, except that others can acquire the lease only d from now: its key is left to expire then. It does not wait.
+// UnlockAfter is like Unlock, except that others can acquire the lease only d from now: its key is left to expire then. It does not wait.
 func (l *Lock) UnlockAfter(ctx context.Context, d time.Duration) error {
 	if d < time.Millisecond || !l.Held() {
 		return l.Unlock(ctx)

@@ -15,19 +15,19 @@ const opRequestRelease = "request release"
 // fencing token. Its value is then only the token, as in other Redlock clients, and has no room for a request.
 var ErrBareLease = errors.New("the lease has neither metadata nor a fencing token: its holder cannot be asked to release it")
 
-// RequestRelease asks the holder of the lease at key to release it. The holder learns of the request with its next renewal, which
-// closes the channel of Lock.ReleaseRequested. It decides whether and when to release the lease. The request does not apply to
-// the next holder.
+// RequestRelease asks the holder of the lease at key to release it. The holder sees the request at its next renewal, which closes the
+// channel of Lock.ReleaseRequested. The holder decides whether and when to release the lease. The request does not apply to the next
+// holder.
 //
-// RequestRelease returns nil if a majority of the nodes has stored the request, ErrNotHeld if nobody holds the lease, and
-// ErrBareLease if the holder cannot be asked. If too few nodes answer, it returns a *QuorumError that is ErrInconclusive, and the
-// holder may or may not learn of the request. It can be repeated.
+// RequestRelease returns nil if a majority of the nodes has stored the request, ErrNotHeld if the lease is not held, and ErrBareLease if
+// the holder cannot be asked. If too few nodes respond, it returns a *QuorumError that matches ErrInconclusive, and the holder may or may
+// not see the request. It is safe to retry.
 func (m *Manager) RequestRelease(ctx context.Context, key string) error {
 	return m.RequestHandover(ctx, key, "")
 }
 
-// RequestHandover is RequestRelease for a lease WithLockDelay. For 0.3 of its TTL after the release, it is reserved for a Lock
-// whose WithIdentity is successor, or begins with successor and "_". Then anybody can acquire it.
+// RequestHandover is RequestRelease for a lease WithLockDelay. For 0.3 of its TTL after the release, the lease is reserved for a Lock whose
+// WithIdentity is successor, or begins with successor and "_". Then any client can acquire it.
 func (m *Manager) RequestHandover(ctx context.Context, key, successor string) error {
 	if key == "" {
 		return invalid("key", `""`, "a lease needs a name")
@@ -75,9 +75,9 @@ func (s *readingTally) isRequested() bool {
 	return slices.ContainsFunc(s.readings[s.leadingToken], func(r reading) bool { return wire.Decode(r.value).Requested })
 }
 
-// ReleaseRequested returns a channel that is closed when somebody has called Manager.RequestRelease for the lease. The holder
-// learns of it with its next renewal, by WithAutoRenew or Extend. The lease is still held until Unlock. Each lease has its own
-// channel. Before the first acquisition, ReleaseRequested returns the channel of the first lease.
+// ReleaseRequested returns a channel that is closed when Manager.RequestRelease has been called for the lease. The holder sees the request
+// at its next renewal, by WithAutoRenew or Extend. The lease is still held until Unlock. Each lease has its own channel. Before the first
+// acquisition, ReleaseRequested returns the first lease's channel.
 func (l *Lock) ReleaseRequested() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// StopRenewing ends the automatic renewal of the current lease, and does not release it. It is lost at the end of its validity,
-// unless Extend or Unlock comes first. The next lease of the Lock is renewed again.
+// StopRenewing stops automatic renewal of the current lease without releasing it. The lease is lost at the end of its validity, unless
+// Extend or Unlock comes first. The Lock's next lease is renewed again.
 func (l *Lock) StopRenewing() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

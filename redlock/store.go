@@ -16,8 +16,8 @@ import (
 // after ttl. With a ttl of 0 the key keeps its expiry, if it has one. The Lock needs fencing tokens. On a Cluster, key needs the hash
 // tag of the Lock's key.
 //
-// It returns nil if a majority of the nodes has the value; ErrNotHeld without a lease; ErrLockLost if the lease is lost, or is found
-// gone now, which ends it; and ErrInconclusive if too few answered: then it can be called again.
+// It returns nil if a majority of the nodes has the value; ErrNotHeld without a lease; ErrLockLost if the lease is lost, or turns out to be
+// missing from Redis, which ends it; and ErrInconclusive if too few nodes responded, in which case it is safe to retry.
 func (l *Lock) Store(ctx context.Context, key, value string, ttl time.Duration) error {
 	switch t, s := l.current(); {
 	case l.opts.counterKey == "" || key == l.key || key == l.opts.counterKey:
@@ -35,8 +35,8 @@ func (l *Lock) Store(ctx context.Context, key, value string, ttl time.Duration) 
 	}
 }
 
-// Load returns the latest value that Lock.Store has written at key, or "", and the longest TTL that a node has for it, or 0. If
-// too few nodes answer, the error is ErrInconclusive.
+// Load returns the latest value that Lock.Store has written at key, or "", and the longest TTL that a node has for it, or 0. If too few
+// nodes respond, the error is ErrInconclusive.
 func (m *Manager) Load(ctx context.Context, key string) (value string, ttl time.Duration, err error) {
 	var latest *stored
 	err = m.readMajority(ctx, key, func(r reading) error {

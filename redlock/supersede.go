@@ -8,9 +8,9 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// Supersede is for a holder that finds a higher fencing token in its resource, such as one restored from a backup. If Redis
-// confirms that this Lock still has the lease, the next lease gets a token above that one, and ReleaseRequested is closed.
-// Otherwise the error is ErrNotHeld, ErrInconclusive, or ErrLockLost: a lease that is found gone ends.
+// Supersede is for a holder that finds a higher fencing token in its resource, such as one restored from a backup. If Redis confirms that
+// this Lock still has the lease, the next lease gets a token above that one, and ReleaseRequested is closed. Otherwise the error is
+// ErrNotHeld, ErrInconclusive, or ErrLockLost. A lease that is missing from Redis ends.
 func (l *Lock) Supersede(ctx context.Context, token uint64) error {
 	if l.opts.counterKey == "" {
 		return invalid("the counter", `""`, "Supersede needs WithFencingToken or WithQuorumFencing")
@@ -31,7 +31,7 @@ func (l *Lock) Supersede(ctx context.Context, token uint64) error {
 // Supersede is Lock.Supersede for a process that does not hold the lease at key. If the holder has a lower fencing token than token,
 // the next lease gets one above it, and the holder is asked to release the lease, as by RequestRelease.
 //
-// It reports whether it has asked. If too few nodes answer, the error is ErrInconclusive, and it can be called again.
+// It reports whether it asked the holder. If too few nodes respond, the error is ErrInconclusive, and it is safe to retry.
 func (m *Manager) Supersede(ctx context.Context, key, counterKey string, token uint64) (asked bool, err error) {
 	if counterKey == "" {
 		return false, invalid("counterKey", `""`, "the counter needs a key")

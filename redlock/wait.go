@@ -10,17 +10,17 @@ import (
 	"github.com/ndyakov/go-redlock/internal/outage"
 )
 
-// Lock acquires the lease. If another holder has it, Lock waits until ctx ends, or for as long as [WithMaxWait] allows. The release
-// wakes it, or the end of the holder's TTL. Other libraries do not announce a release, so without [WithLockDelay] it also reads the
-// key's TTL about once a second. It tries at least once per TTL of this Lock, and once a minute. Where it cannot subscribe to releases
-// (an ACL, a Ring), or while too few nodes answer, it tries every Config.RetryDelay. After 5s of an outage it warns: see Config.Logger.
+// Lock acquires the lease. If another holder has it, Lock waits until ctx ends, or for as long as [WithMaxWait] allows. It wakes when the
+// lease is released or expires. Other libraries do not announce a release, so without [WithLockDelay] it also reads the key's TTL about
+// once a second. It tries at least once per TTL of this Lock, and once a minute. Where it cannot subscribe to releases (an ACL, a Ring), or
+// while too few nodes respond, it retries every Config.RetryDelay. After 5s of an outage it logs a warning: see Config.Logger.
 //
-// Of all Locks of one Manager that wait for one key, only the first sends commands. They acquire the lease in the order
-// in which they came.
+// If several Locks of one Manager wait for the same key, only the first sends commands. They acquire the lease in arrival order.
 //
-// Lock returns nil if the lease is held. If ctx ends, the error wraps that of ctx and the *QuorumError of the last attempt for this
-// key. It returns ErrClosed if the Manager is closed, and ErrAlreadyHeld inside a [Manager.Do] for the same key. Errors that waiting
-// cannot fix are returned at once. Only a refused password is retried first, for the TTL of this Lock, because it may be changing.
+// Lock returns nil if the lease is held. If ctx ends, the error wraps ctx's error and the *QuorumError of the last attempt for this key. It
+// returns ErrClosed if the Manager is closed, and ErrAlreadyHeld inside a [Manager.Do] for the same key. Errors that waiting cannot fix are
+// returned immediately. Only a rejected password is retried first, for the TTL of this Lock, because a password rotation may be in
+// progress.
 func (l *Lock) Lock(ctx context.Context) error {
 	if err := l.beginAcquire(ctx); err != nil {
 		return err

@@ -12,7 +12,7 @@ const outageWarningDelay = 5 * time.Second
 
 // warnOfOutage says why Lock waits, unless another holder is the reason. Its caller would otherwise see only a call that hangs.
 func (l *Lock) warnOfOutage(failure *QuorumError, failingFor time.Duration) {
-	message := "Redis is away or fails, so a lock cannot be acquired: check the address and the server"
+	message := "Redis is unavailable, so a lock cannot be acquired: check the address and the server"
 	switch {
 	case failure.refusesPassword():
 		message = "Redis refuses this process, so a lock cannot be acquired: check the user and the password"

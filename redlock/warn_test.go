@@ -15,7 +15,7 @@ import (
 )
 
 func TestWaitersWarnOfAnOutageOnceAMinute(t *testing.T) {
-	const away = "Redis is away or fails, so a lock cannot be acquired"
+	const away = "Redis is unavailable, so a lock cannot be acquired"
 	for name, c := range map[string]struct {
 		hasLogger bool
 		line      string

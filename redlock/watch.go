@@ -35,12 +35,12 @@ const (
 
 // Watch waits until a lease may be free. Manager.Watch returns it. It is used by one goroutine, and must be closed.
 type Watch struct {
-	// Poll is the time after which Wait returns where releases cannot be subscribed to, plus up to half of it at
-	// random. Manager.Watch sets it to the RetryDelay. It must be positive, and may be changed before the first Wait.
+	// Poll is how long Wait blocks if release notifications are unavailable, plus up to 50% jitter. Manager.Watch sets it to the
+	// RetryDelay. It must be positive, and may be changed before the first Wait.
 	Poll time.Duration
 
-	// Metadata makes Wait return also when the holder has replaced the metadata of its lease: see Lock.SetMetadata. It
-	// may be changed before the first Wait.
+	// Metadata makes Wait also return when the holder has replaced its metadata: see Lock.SetMetadata. It may be changed before the first
+	// Wait.
 	Metadata bool
 
 	m     *Manager
@@ -78,10 +78,10 @@ func (w *Watch) Close() {
 	}
 }
 
-// Wait returns nil when it is time to read the lease again: when the lease was released, or may have been, since the
-// Watch was made or the last Wait returned; when ttl, the remaining TTL of the holder, has passed; when the metadata
-// was replaced, if w.Metadata is set; or after w.Poll where a majority of the nodes cannot be subscribed to. It returns
-// the error of ctx if ctx ends first, and ErrClosed if the Manager is closed first.
+// Wait returns nil when it is time to read the lease again: when the lease was released, or may have been, since the Watch was created or
+// the last Wait returned; when ttl, the holder's remaining TTL, has passed; when the metadata was replaced, if w.Metadata is set; or after
+// w.Poll if it cannot subscribe on a majority of the nodes. It returns ctx's error if ctx ends first, and ErrClosed if the Manager is
+// closed first.
 func (w *Watch) Wait(ctx context.Context, ttl time.Duration) error {
 	if w.woken != noRelease { // The caller waits again after a release, so another waiter was faster.
 		w.lostRaces++

@@ -17,8 +17,8 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/witness"
 )
 
-// Witness remembers what one contender has seen of a lease, from one Lock to the next: see WithLockDelay. It notices when Redis
-// knows less, and then raises the counter again. It is safe for concurrent use.
+// Witness remembers what one contender has seen of a lease, from one Lock to the next: see WithLockDelay. It notices when Redis has lost
+// data, and then raises the counter again. It is safe for concurrent use.
 type Witness struct {
 	m               *Manager
 	log             logr.Logger
@@ -30,8 +30,8 @@ type Witness struct {
 	warnsThroughSlog bool // Without a logger, the warning of a Redis without persistence goes to slog's default logger.
 }
 
-// NewWitness returns a Witness of the lease at key. counterKey is that of its fencing tokens, or "". log learns of a counter that
-// had to be raised, and of missing rights; its zero value stands for Config.Logger. NewWitness does no I/O.
+// NewWitness returns a Witness of the lease at key. counterKey is the key of its fencing counter, or "". log receives messages about raised
+// counters and missing permissions; its zero value selects Config.Logger. NewWitness does no I/O.
 func (m *Manager) NewWitness(key, counterKey string, log logr.Logger) *Witness {
 	if log.IsZero() {
 		log = m.cfg.Logger
@@ -42,8 +42,8 @@ func (m *Manager) NewWitness(key, counterKey string, log logr.Logger) *Witness {
 	}
 }
 
-// Holder is Manager.Holder for a contender whose leases have this TTL. If Redis has lost data, it also begins the lock delay, and
-// asks a holder whose fencing token is lower than an earlier one to release the lease.
+// Holder is Manager.Holder for a contender whose leases have this TTL. If Redis has lost data, it also starts the lock delay, and asks a
+// holder whose fencing token is lower than an earlier one to release the lease.
 func (w *Witness) Holder(ctx context.Context, ttl time.Duration) (h Holder, held bool, err error) {
 	return w.holder(ctx, ttl, nil)
 }
@@ -78,10 +78,11 @@ func (w *Witness) holder(ctx context.Context, ttl time.Duration, x *exchange) (h
 	return h, held, nil
 }
 
-// NoteLease tells w of a lease that it has not seen itself, and whose fencing token is atMost or lower. If Redis has no record of
-// it, the lock delay begins, and later tokens exceed atMost. Otherwise nothing changes.
+// NoteLease tells w about a lease that it has not seen itself, and whose fencing token is atMost or lower. If Redis has no record of it,
+// the lock delay starts, and later tokens exceed atMost. Otherwise nothing changes.
 //
-// Deprecated: It serves package shards. Use WithFenceFloor for tokens that you know, and Config.Volatile for a Redis that forgets.
+// Deprecated: It exists for package shards. Use WithFenceFloor for tokens that you know, and Config.Volatile for a Redis that can lose
+// data.
 func (w *Witness) NoteLease(atMost uint64) { w.memory.RecordLease(atMost) }
 
 // maxAdmitted is how many reads and acquisitions with a lock delay a Manager has in flight. Their scripts are long: thousands at
@@ -167,7 +168,7 @@ func (w *Witness) recordReport(node int, r wire.Report, keys witness.Keys, isSec
 	switch {
 	case keys == witness.WithoutRecord:
 		w.askForRights.Do(func() {
-			w.m.logAside(w.log, "The Redis user lacks rights: not every lease that Redis loses is noticed", "node", node,
+			w.m.logAside(w.log, "The Redis user lacks permissions: not every lease that Redis loses is noticed", "node", node,
 				"allow", fmt.Sprintf("~%s ~%s +info", w.keys[wire.RecordKey], w.keys[wire.TimerKey]))
 		})
 	case isSecondary: // Another store decides who leads, so no warning is needed.

@@ -218,7 +218,7 @@ func TestDoctorPrescribesAnAddressTTLForReplicasBehindOneName(t *testing.T) {
 	}
 	address := []string{"--redis", primary.Addr()}
 	examine(t, append(address, "--volatile"), exitFailure, "set --address-ttl", "\n  --address-ttl=30s\n")
-	examine(t, append(address, "--volatile", "--replica-acks=1"), 0, "nobody leads while too few replicas answer")
+	examine(t, append(address, "--volatile", "--replica-acks=1"), 0, "there is no leader while too few replicas respond")
 
 	t.Setenv("REDLOCK_ADDRESS_TTL", "45s")
 	var report struct{ Setup struct{ Kind, Flags string } }

@@ -8,9 +8,9 @@
 //	}))
 //	c.Start()
 //
-// A process skips its tick if another has begun a run since its previous one. So clocks and start times may differ.
+// A process skips a tick if another process has started a run since its previous tick, so clocks and start times may differ.
 //
-// Each run may be on another process. If one leader should run all jobs, this package is not needed: start the Cron while the process
+// Each run may be on a different process. If one leader should run all jobs, this package is not needed: start the Cron while the process
 // leads.
 //
 //	err := election.Lead(ctx, cfg, func(ctx context.Context) error {
@@ -24,10 +24,9 @@
 //
 // # What is not guaranteed
 //
-// Two runs of a job do not overlap as long as the job returns soon after its context has ended. A process that was paused may
-// write after another one has begun the next run. A database can refuse such a write: it stores the highest fencing token, and
-// accepts no lower one.
+// Two runs of a job do not overlap as long as the job returns soon after its context has ended. A paused process may write after another
+// has started the next run. A database can reject such a write: it stores the highest fencing token, and accepts no lower one.
 //
-// A tick is missed if no scheduler runs at that moment, or if Redis stays away. A run whose process dies is not taken over. Package
-// github.com/ndyakov/go-redlock/cronjob does both.
+// A tick is missed if no scheduler is running at that moment, or if Redis stays unavailable. A run whose process dies is not taken over.
+// Package github.com/ndyakov/go-redlock/cronjob handles both cases.
 package redlockcron

@@ -14,36 +14,35 @@ import (
 
 // Config configures Leases.
 type Config struct {
-	// Manager has the Redis that all processes share. Required.
+	// Manager connects to the Redis that all processes share. Required.
 	Manager *redlock.Manager
 
-	// Namespace distinguishes the jobs of different programs: the keys of a job are {Namespace/job}:lease and {Namespace/job}:fence.
-	// Optional.
+	// Namespace separates the jobs of different programs: a job's keys are {Namespace/job}:lease and {Namespace/job}:fence. Optional.
 	Namespace string
 
-	// Expiry is the TTL of a lease: the time after which a job can run again if its process has crashed. While the job runs, the
-	// lease is renewed every third of Expiry. Default: 30s.
+	// Expiry is the lease TTL: the time after which a job can run again if its process has crashed. While the job runs, the lease is
+	// renewed every third of Expiry. Default: 30s.
 	Expiry time.Duration
 
-	// MinHold is the least time from one run of a job to the next. Redis keeps the lease for that long, and no process waits for it.
-	// It must be shorter than the interval of each job. Default: 500ms.
+	// MinHold is the minimum time between runs of a job. Redis keeps the lease for that long, and no process waits for it. It must be
+	// shorter than every job's interval. Default: 500ms.
 	MinHold time.Duration
 
 	// FenceFloor returns the highest fencing token with which the job has written. The next token exceeds it, even if Redis has lost
 	// its counter. It is called before each run. If it returns an error, the run is skipped. Optional.
 	FenceFloor func(ctx context.Context, job string) (uint64, error)
 
-	// Logger receives the errors of jobs, and skipped runs. Default: cron.DefaultLogger, which prints errors only.
+	// Logger receives job errors and skipped runs. Default: cron.DefaultLogger, which prints errors only.
 	Logger cron.Logger
 }
 
-// Leases makes jobs that run under leases. It is safe for concurrent use.
+// Leases creates jobs that run under leases. It is safe for concurrent use.
 type Leases struct {
 	gate *runs.Gate
 	log  cron.Logger
 }
 
-// New returns Leases. An error names the field of cfg.
+// New returns Leases. An error names the invalid field.
 func New(cfg Config) (*Leases, error) {
 	gate, err := runs.NewGate(runs.Settings{Manager: cfg.Manager, Namespace: cfg.Namespace, Expiry: cfg.Expiry, FenceFloor: cfg.FenceFloor}, cfg.MinHold)
 	if err != nil {
@@ -56,12 +55,12 @@ func New(cfg Config) (*Leases, error) {
 }
 
 // Job returns a cron.Job that runs fn, for Cron.AddJob. Of all jobs with the same name, in all processes, one runs at a time. A run is
-// skipped if another process runs the job, or has since the previous tick of this one. Errors of Redis are retried for half of the
-// interval, and a minute at most. If Redis may have lost the lease, as after a restart,
-// the run waits for up to Expiry: see redlock.WithLockDelay.
+// skipped if another process is running the job, or has run it since this process's previous tick. Redis errors are retried for half the
+// interval, up to a minute. If Redis may have lost the lease, as after a restart, the run waits for up to Expiry: see
+// redlock.WithLockDelay.
 //
-// The context of fn ends when the lease is lost or ctx ends. After the end of ctx no more runs begin. fence is the fencing token of the
-// run: send it with every write of fn. Later runs have higher tokens. An error of fn is logged, and so is a panic, with its stack.
+// fn's context ends when the lease is lost or ctx ends. No run starts after ctx has ended. fence is the run's fencing token: send it with
+// every write. Later runs have higher tokens. An error from fn is logged, and so is a panic, with its stack.
 //
 // To run an existing cron.Job, call its Run from fn.
 func (l *Leases) Job(ctx context.Context, name string, fn func(ctx context.Context, fence uint64) error) cron.Job {

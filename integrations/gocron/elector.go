@@ -13,7 +13,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
-// ErrNotLeader says that this scheduler does not lead.
+// ErrNotLeader means that this scheduler does not lead.
 var ErrNotLeader = errors.New("this scheduler does not lead")
 
 // Elector elects one of several schedulers. It is a gocron.Elector, for gocron.WithDistributedElector. It is safe for concurrent use.
@@ -31,8 +31,8 @@ type Elector struct {
 	runs sync.WaitGroup  // of tasks, in the term
 }
 
-// NewElector returns a candidate that takes part in the election while Run runs. It sets the Callbacks of cfg, ReleaseOnCancel and
-// QuorumFencing. The other fields, their defaults and the errors are those of election.New.
+// NewElector returns a candidate that competes while Run is active. It sets cfg's Callbacks, ReleaseOnCancel and QuorumFencing. The other
+// fields, their defaults and the errors are those of election.New.
 func NewElector(cfg election.Config) (*Elector, error) {
 	candidate.DefaultDurations(&cfg.LeaseDuration, &cfg.RenewDeadline, &cfg.RetryPeriod)
 	e := &Elector{decided: make(chan struct{}), timeout: 2 * cfg.LeaseDuration}
@@ -63,8 +63,8 @@ func (e *Elector) lead(term context.Context) {
 	e.runs.Wait()
 }
 
-// IsLeader returns nil if this scheduler leads, and ErrNotLeader otherwise. gocron calls it before each run. After the start it
-// first waits until a leader is known, for two LeaseDurations at most.
+// IsLeader returns nil if this scheduler leads, and ErrNotLeader otherwise. gocron calls it before each run. At startup it first waits
+// until a leader is known, for two LeaseDurations at most.
 func (e *Elector) IsLeader(ctx context.Context) error {
 	select {
 	case <-e.decided:
@@ -80,12 +80,12 @@ func (e *Elector) IsLeader(ctx context.Context) error {
 	return nil
 }
 
-// Task returns a function for gocron.NewTask that runs fn. The context of fn ends when the lease is lost, when the leader steps down or
-// stops, and when gocron stops the job. epoch is the fencing token of the term: send it with every write of fn. Later terms have higher
-// epochs. election.EpochFrom also returns it for the context. A panic of fn is treated as by Locker.Task.
+// Task returns a function for gocron.NewTask that runs fn. fn's context ends when the lease is lost, when the leader steps down or stops,
+// and when gocron stops the job. epoch is the term's fencing token: send it with every write. Later terms have higher epochs.
+// election.EpochFrom also returns it for the context. A panic in fn is handled as in Locker.Task.
 //
-// After StepDown, and after the end of Run's context, the lease is kept until fn has returned. Jobs without Task run on the leader too, but
-// the release does not wait for them.
+// After StepDown, or when Run's context ends, the lease is held until fn has returned. Jobs without Task run on the leader too, but the
+// release does not wait for them.
 func (e *Elector) Task(fn func(ctx context.Context, epoch uint64) error) func(context.Context) error {
 	return func(job context.Context) error {
 		term := e.beginRun()

@@ -16,19 +16,18 @@ import (
 
 // LockerConfig configures a Locker.
 type LockerConfig struct {
-	// Manager has the Redis that all schedulers share. Required.
+	// Manager connects to the Redis that all schedulers share. Required.
 	Manager *redlock.Manager
 
-	// Namespace distinguishes the jobs of different programs: the keys of a job are {Namespace/job}:lease and {Namespace/job}:fence.
-	// Optional.
+	// Namespace separates the jobs of different programs: a job's keys are {Namespace/job}:lease and {Namespace/job}:fence. Optional.
 	Namespace string
 
-	// Expiry is the TTL of a lease: the time after which a job can run again if its process has crashed. While the job runs, the
-	// lease is renewed every third of Expiry. Default: 30s.
+	// Expiry is the lease TTL: the time after which a job can run again if its process has crashed. While the job runs, the lease is
+	// renewed every third of Expiry. Default: 30s.
 	Expiry time.Duration
 
-	// MinHold is the least time from one run of a job to the next. Redis keeps the lease for that long, and no process waits for it.
-	// It must be shorter than the interval of each job. Default: 500ms.
+	// MinHold is the minimum time between runs of a job. Redis keeps the lease for that long, and no process waits for it. It must be
+	// shorter than every job's interval. Default: 500ms.
 	MinHold time.Duration
 
 	// FenceFloor returns the highest fencing token with which the job has written. The next token exceeds it, even if Redis has lost
@@ -45,7 +44,7 @@ type Locker struct {
 	held map[string]*run // by job
 }
 
-// NewLocker returns a Locker. An error names the field of cfg.
+// NewLocker returns a Locker. An error names the invalid field.
 func NewLocker(cfg LockerConfig) (*Locker, error) {
 	gate, err := runs.NewGate(runs.Settings{Manager: cfg.Manager, Namespace: cfg.Namespace, Expiry: cfg.Expiry, FenceFloor: cfg.FenceFloor}, cfg.MinHold)
 	if err != nil {
@@ -54,10 +53,10 @@ func NewLocker(cfg LockerConfig) (*Locker, error) {
 	return &Locker{gate: gate, held: make(map[string]*run)}, nil
 }
 
-// Lock acquires the lease of the job. gocron calls it before each run, and skips the run after an error: redlock.ErrNotAcquired if
-// the tick is another scheduler's, or if Redis cannot be used. Contended of the *redlock.QuorumError distinguishes the two. The
-// second is retried for half of the interval, and a minute at most, and then logged with slog.
-// If Redis may have lost the lease, as after a restart, Lock waits for up to Expiry: see redlock.WithLockDelay.
+// Lock acquires the job's lease. gocron calls it before each run, and skips the run after an error: redlock.ErrNotAcquired if the tick is
+// another scheduler's, or if Redis fails. redlock.QuorumError.Contended distinguishes the two. A Redis failure is retried for half the
+// interval, up to a minute, and then logged with slog. If Redis may have lost the lease, as after a restart, Lock waits for up to Expiry:
+// see redlock.WithLockDelay.
 func (l *Locker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
 	turn, err := l.gate.Enter(ctx, job)
 	if err != nil {
@@ -72,14 +71,14 @@ func (l *Locker) Lock(ctx context.Context, job string) (gocron.Lock, error) {
 	return l.held[job], nil
 }
 
-// Task returns a function for gocron.NewTask that runs fn. job is the name of the job, as set with gocron.WithName. The context of fn ends
-// when the lease of the run is lost, or gocron stops the job. fence is the fencing token of the run: send it with every write of fn. Later
-// runs have higher tokens. A panic of fn is logged with slog, and becomes the error gocron.ErrPanicRecovered.
+// Task returns a function for gocron.NewTask that runs fn. job is the job name, as set with gocron.WithName. fn's context ends when the
+// run's lease is lost, or gocron stops the job. fence is the run's fencing token: send it with every write. Later runs have higher tokens.
+// A panic in fn is logged with slog, and becomes the error gocron.ErrPanicRecovered.
 //
-// Without a lease fn is not called, because the job has another name, or its scheduler another Locker. That is logged with slog, as gocron
-// does not log errors of jobs.
+// If the job has a different name, or its scheduler a different Locker, there is no lease and fn is not called. That is logged with slog,
+// because gocron does not log job errors.
 //
-// Jobs without Task have a lease too, but do not learn of its loss, and their result is not recorded.
+// Jobs without Task have a lease too, but are not notified of its loss, and their result is not recorded.
 func (l *Locker) Task(job string, fn func(ctx context.Context, fence uint64) error) func(context.Context) error {
 	if l.gate != nil {
 		l.gate.Add(job)

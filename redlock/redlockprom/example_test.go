@@ -14,9 +14,9 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/redlockprom"
 )
 
-// The leases of a Manager as metrics, by the part of their keys before the first colon.
+// Export a Manager's lease metrics, labelled by the key prefix before the first colon.
 func ExampleNew() {
-	server := miniredis.NewMiniRedis() // stands for a Redis
+	server := miniredis.NewMiniRedis() // stands in for your Redis
 	if err := server.Start(); err != nil {
 		log.Fatal(err)
 	}
@@ -38,7 +38,7 @@ func ExampleNew() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	if err := manager.Close(); err != nil { // tells the Observer what is left to tell
+	if err := manager.Close(); err != nil { // flushes pending events to the Observer
 		log.Fatal(err)
 	}
 

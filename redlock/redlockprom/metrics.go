@@ -1,11 +1,11 @@
-// Package redlockprom has the metrics of leases for Prometheus: a redlock.Observer that is a prometheus.Collector.
+// Package redlockprom exports lease metrics to Prometheus, through a redlock.Observer that is also a prometheus.Collector.
 //
 //	metrics := redlockprom.New(redlockprom.Config{})
 //	prometheus.MustRegister(metrics)
 //	manager, err := redlock.NewSingle(rdb, redlock.Config{Observer: metrics})
 //
-// One Metrics may observe several Managers, and is registered once. Elections have metrics of their own: see
-// election.Config.Registerer. Their leases are counted here as well if their Manager has this Observer.
+// One Metrics may observe several Managers, and is registered once. Elections have their own metrics: see election.Config.Registerer. Their
+// leases are counted here as well if their Manager has this Observer.
 package redlockprom
 
 import (
@@ -17,19 +17,19 @@ import (
 
 // Config tunes Metrics. The zero value of every field means its default.
 type Config struct {
-	// Name returns the value of the label "name" for the key of a lease: mostly the kind of lease, such as "orders" for
-	// "orders:42". Return few different ones: each costs some 200 time series. It must be safe for concurrent use.
-	// Default: there is no such label, and all leases are counted together.
+	// Name returns the "name" label for a lease key: usually the kind of lease, such as "orders" for "orders:42". Keep the cardinality low:
+	// each name costs about 200 time series. It must be safe for concurrent use. Default: there is no such label, and all leases are
+	// counted together.
 	Name func(key string) string
 
-	// MaxNames is how many names there may be. Leases with other ones are counted under Other. Default 100.
+	// MaxNames limits the number of distinct names. Leases with further names are counted under Other. Default: 100.
 	MaxNames int
 }
 
-// Other is the name for leases when there are Config.MaxNames names already.
+// Other is the name used once Config.MaxNames is reached.
 const Other = "other"
 
-// Metrics counts what happens to leases. It is safe for concurrent use.
+// Metrics counts lease events. It is safe for concurrent use.
 type Metrics struct {
 	cfg Config
 

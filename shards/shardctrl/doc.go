@@ -1,7 +1,7 @@
-// Package shardctrl distributes the objects of a controller-runtime controller over all replicas. Each replica reconciles the objects
-// of the shards that it leads. An object belongs to the shard of its name, "namespace/name" ([shards.For]).
+// Package shardctrl distributes a controller-runtime controller's objects across all replicas. Each replica reconciles the objects of the
+// shards that it leads. An object's "namespace/name" determines its shard ([shards.For]).
 //
-// Make a [Sharding] with [New], add it to the manager, and give the controller its predicate, its source and its reconciler:
+// Create a [Sharding] with [New], add it to the manager, and give the controller its predicate, its source and its reconciler:
 //
 //	api := apiwait.Enable(cluster) // Call it before ctrl.NewManager.
 //	...
@@ -14,35 +14,34 @@
 //		WatchesRawSource(sharding.Source(mgr.GetCache(), &shopv1.OrderList{})).
 //		Complete(sharding.Reconciler(reconciler))
 //
-// With that HealthCheck, a replica that has lost the API server hands over its shards. In a manager from package redlockctrl, give
+// With that HealthCheck, a replica that cannot reach the API server hands over its shards. With a redlockctrl manager, use
 // mgr.CheckAPIServer instead.
 //
 // # The three parts
 //
 // [Sharding.Reconciler] ensures that only one replica reconciles an object: it drops requests unless this replica leads the shard. The
-// context of the reconciler has the epoch (election.EpochFrom), and ends when the shard is handed over or lost. A shard is handed over
-// when the reconciliations of its objects have returned.
+// reconciler's context carries the epoch (election.EpochFrom), and ends when the shard is handed over or lost. A shard is handed over when
+// the reconciliations of its objects have returned.
 //
-// [Sharding.Source] enqueues all objects of a shard when this replica begins to lead it, so that no earlier change is missed. If the
-// controller has predicates of its own, also give them to the source, with [WithPredicates]. A new replica leads shards only when its
-// controllers have filled their caches.
+// [Sharding.Source] enqueues all objects of a shard when this replica starts leading it, so that no earlier change is missed. If the
+// controller has its own predicates, also pass them to the source, with [WithPredicates]. A new replica leads shards only when its
+// controllers have synced their caches.
 //
 // [Sharding.Predicate] keeps events of other replicas' objects out of the queue. Use it only for the objects that the controller is For.
 // Objects that it Owns or Watches have other names; for these, the reconciler drops the requests.
 //
-// # The election of the manager
+// # The manager's election
 //
-// All replicas must run the controller. Turn off the leader election of the manager, or one replica does everything. If other
-// controllers of the manager need its election, set NeedLeaderElection of this one to false, and add [Sharding.Unelected] instead:
+// All replicas must run the controller. Disable the manager's leader election, or one replica does everything. If other controllers need
+// that election, set this controller's NeedLeaderElection to false, and add [Sharding.Unelected] instead:
 //
 //	err = mgr.Add(sharding.Unelected())
 //
 // # What is not guaranteed
 //
-// A deletion during a handover can be missed: use finalizers for what must be cleaned up. Each shard counts its own epochs, so the
-// leader of one shard does not fence that of another: see
-// https://github.com/ndyakov/go-redlock/blob/main/docs/fencing.md#what-is-not-fenced.
+// A deletion during a handover can be missed: use finalizers for cleanup. Each shard counts its own epochs, so one shard's leader does not
+// fence another's: see https://github.com/ndyakov/go-redlock/blob/main/docs/fencing.md#what-is-not-fenced.
 //
-// The next leader of a shard begins with a cache that may lack the last leader's writes, and so may create a child object twice. Give
-// such objects fixed names: see https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#warm-followers.
+// A shard's next leader starts with a cache that may lack the last leader's writes, and so may create a child object twice. Give such
+// objects fixed names: see https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#warm-followers.
 package shardctrl

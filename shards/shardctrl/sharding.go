@@ -17,8 +17,8 @@ import (
 	"github.com/ndyakov/go-redlock/shards"
 )
 
-// Sharding leads shards for one or more controllers. It is a Runnable that must be added to their manager, or else its Member must.
-// It is safe for concurrent use.
+// Sharding leads shards for one or more controllers. It is a Runnable: add either it or its Member to their manager. It is safe for
+// concurrent use.
 type Sharding struct {
 	*shards.Member
 	shards int
@@ -31,8 +31,8 @@ type Sharding struct {
 	reads   []func(context.Context) error       // Each Source has a read, which returns when the cache is filled.
 }
 
-// New returns a Sharding, which leads nothing before it is started. An error names the field of cfg and its value. Config.Work must
-// be nil: the controllers do the work.
+// New returns a Sharding, which leads nothing until it is started. An error names the invalid field and its value. Config.Work must be nil:
+// the controllers do the work.
 func New(cfg shards.Config) (*Sharding, error) {
 	if cfg.Work != nil {
 		return nil, errors.New("shardctrl: Config.Work is set: the controllers do the work")
@@ -50,16 +50,16 @@ func New(cfg shards.Config) (*Sharding, error) {
 // because only its controllers run.
 func (s *Sharding) NeedLeaderElection() bool { return true }
 
-// Unelected returns s as a Runnable that does not take part in the leader election of the manager. Add it to the manager instead of s if
-// the controllers that use s have NeedLeaderElection set to false.
+// Unelected returns s as a Runnable that does not take part in the manager's leader election. Add it to the manager instead of s if the
+// controllers that use s have NeedLeaderElection set to false.
 func (s *Sharding) Unelected() manager.Runnable { return unelected{s} }
 
 type unelected struct{ *Sharding }
 
 func (unelected) NeedLeaderElection() bool { return false }
 
-// Start leads shards until ctx ends. It first waits until the controllers of all Sources have filled their caches, so that the replicas
-// that lead now continue until this one can reconcile. It returns the error of Member.Run.
+// Start leads shards until ctx ends. It first waits until the controllers of all Sources have synced their caches, so that the current
+// leaders continue until this replica can reconcile. It returns the error of Member.Run.
 func (s *Sharding) Start(ctx context.Context) error {
 	s.mu.Lock()
 	reads := slices.Clone(s.reads)

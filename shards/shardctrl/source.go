@@ -23,11 +23,11 @@ import (
 	ctrlsource "sigs.k8s.io/controller-runtime/pkg/source"
 )
 
-// Source returns a source that requests all objects of a shard when this replica begins to lead it. reader should be the cache of the
-// manager. list is an empty list of the objects' type, such as &corev1.ConfigMapList{}. opts can exclude objects: give it the
-// predicates of the controller with WithPredicates.
+// Source returns a source that enqueues all objects of a shard when this replica starts leading it. reader should be the manager's cache.
+// list is an empty list of the objects' type, such as &corev1.ConfigMapList{}. opts can exclude objects: pass the controller's predicates
+// with WithPredicates.
 //
-// The requests have a low priority, so that changes of objects do not wait for them.
+// The requests have a low priority, so that they do not delay object changes.
 func (s *Sharding) Source(reader client.Reader, list client.ObjectList, opts ...client.ListOption) ctrlsource.Source {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -51,7 +51,7 @@ func (s *Sharding) Source(reader client.Reader, list client.ObjectList, opts ...
 	})
 }
 
-// WithPredicates is an option for Source. It leaves out the objects whose creation one of the predicates would drop.
+// WithPredicates is an option for Source. It skips objects whose create event one of the predicates would drop.
 func WithPredicates(predicates ...predicate.Predicate) client.ListOption {
 	return filter{predicate.And(predicates...)}
 }

@@ -138,10 +138,10 @@ func (s *server) judgeFixedServers(in *Inspection, v *Verdict, replicas int) {
 	case s.lacksWait():
 		s.addTo(&v.Notes, "%s; no setting prevents that, because the server has no WAIT", cutOff)
 	case replicas == 1 && in.ReplicaAcks == 0:
-		s.addTo(&v.Notes, "it has one replica: %s. A Config.ReplicaAcks of 1 prevents that, but then nobody leads while the replica is away, "+
+		s.addTo(&v.Notes, "it has one replica: %s. A Config.ReplicaAcks of 1 prevents that, but then there is no leader while the replica is down, "+
 			"unless you add a second one", cutOff)
 	case replicas == 1:
-		s.addTo(&v.Notes, "it has one replica, so with Config.ReplicaAcks nobody leads while that is away, as it is after a failover: "+
+		s.addTo(&v.Notes, "it has one replica, so with Config.ReplicaAcks there is no leader while that replica is down, as it is after a failover: "+
 			"add a second replica")
 	case in.ReplicaAcks < needed:
 		s.addTo(&v.Risks, "%s: Config.ReplicaAcks is %d; set it to %d", cutOff, in.ReplicaAcks, needed)
@@ -152,7 +152,7 @@ func (s *server) judgeFixedServers(in *Inspection, v *Verdict, replicas int) {
 func (s *server) judgeMovingAddress(in *Inspection, v *Verdict, replicas int) {
 	const setAddressTTL = "set Config.AddressTTL to the time for which the address can still lead to the old server; " +
 		"it is needless if replicas are never promoted"
-	const price = "with Config.ReplicaAcks nobody leads while too few replicas answer"
+	const price = "with Config.ReplicaAcks there is no leader while too few replicas respond"
 	switch {
 	case in.HasAddressTTL && in.ReplicaAcks > 0:
 		s.addTo(&v.Notes, "%s, and Config.AddressTTL does not need it: set it to 0", price)
