@@ -14,10 +14,10 @@ import (
 )
 
 var (
-	// ErrNotLeading says that this process does not lead. Nothing was sent.
+	// ErrNotLeading means that this process is not the leader. No request was sent.
 	ErrNotLeading = errors.New("not leading")
 
-	// ErrStale says that a write was refused because the object has a higher epoch. apierrors.IsForbidden also returns true for the
+	// ErrStale means that a write was rejected because the object has a higher epoch. apierrors.IsForbidden also returns true for the
 	// error.
 	ErrStale = errors.New("the object was written under a higher epoch")
 )
@@ -42,7 +42,7 @@ func (f Fence) Client(c client.Client, epoch func(context.Context) (epoch uint64
 	case c == nil:
 		return nil, errors.New("fenced: the client is nil")
 	case epoch == nil:
-		return nil, errors.New("fenced: the function for the epoch is nil")
+		return nil, errors.New("fenced: the epoch function is nil")
 	}
 	if err := f.check(); err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func (c *Client) Epoch(ctx context.Context) (uint64, error) {
 	return epoch, nil
 }
 
-// Create stamps obj and creates it. A review of access or of a token is a question, and is sent as it is.
+// Create stamps obj and creates it. Access reviews and token reviews store nothing, and are sent unchanged.
 func (c *Client) Create(ctx context.Context, obj client.Object, opts ...client.CreateOption) error {
 	if _, err := annotationsOf(obj); err != nil {
 		return err

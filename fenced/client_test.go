@@ -212,13 +212,13 @@ func TestBadWriteIsReportedWithItsCause(t *testing.T) {
 	ctx, api := t.Context(), fake.NewClientBuilder().WithObjects(newPod()).Build()
 	c := during(api, 1)
 	for want, err := range map[string]error{
-		"no valid application/merge-patch+json": c.Patch(ctx, newPod(), mergeOf(`[]`)),
-		"its field annotations":                 c.Patch(ctx, newPod(), mergeOf(`{"metadata":{"annotations":7}}`)),
-		"no valid application/json-patch+json":  c.Patch(ctx, newPod(), jsonOf(`{}`)),
-		`has type "text/plain"`:                 c.Patch(ctx, newPod(), client.RawPatch("text/plain", nil)),
-		`the subresource "exec"`:                c.SubResource("exec").Create(ctx, newPod(), newPod()),
-		"returns 18446744073709551615":          during(api, math.MaxUint64).Update(ctx, newPod()),
-		"not leading":                           during(api, 0).DeleteAllOf(ctx, newPod(), client.InNamespace("ns")),
+		"not a valid application/merge-patch+json": c.Patch(ctx, newPod(), mergeOf(`[]`)),
+		"its field annotations":                    c.Patch(ctx, newPod(), mergeOf(`{"metadata":{"annotations":7}}`)),
+		"not a valid application/json-patch+json":  c.Patch(ctx, newPod(), jsonOf(`{}`)),
+		`has type "text/plain"`:                    c.Patch(ctx, newPod(), client.RawPatch("text/plain", nil)),
+		`the subresource "exec"`:                   c.SubResource("exec").Create(ctx, newPod(), newPod()),
+		"returns 18446744073709551615":             during(api, math.MaxUint64).Update(ctx, newPod()),
+		"not leading":                              during(api, 0).DeleteAllOf(ctx, newPod(), client.InNamespace("ns")),
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("the error is %v, want %s", err, want)

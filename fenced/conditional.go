@@ -183,7 +183,7 @@ func (c *Client) writeBlind(ctx context.Context, t term, target *unstructured.Un
 		return err
 	}
 	warning.Log(warning.Never, fmt.Sprintf("only the admission policy of package fenced protects objects of kind %s, because their "+
-		"epochs cannot be read: give this client the right to get them", target.GroupVersionKind().GroupKind()))
+		"epochs cannot be read: grant this client permission to get them", target.GroupVersionKind().GroupKind()))
 	// The stamp has no record, because the policy would take a lower epoch with a record for a rollback.
 	unrecorded := c.keys.format(stamp{t.epoch, t.election, map[string]string{}})
 	err := w.send(condition{revision: revision{version: w.version}, stamp: unrecorded})

@@ -20,20 +20,20 @@ const DefaultAnnotation = "redlock.ndyakov.github.io/epoch"
 // Fence configures a [Client], and the policy if you need one. All clients of an election, and their policy, need the same
 // Annotation. The zero value works, but new programs should set HideStamps.
 type Fence struct {
-	// Annotation is the key of the annotation with the epoch, such as "billing.example.com/epoch". Default: DefaultAnnotation.
+	// Annotation is the annotation key for the epoch, such as "billing.example.com/epoch". Default: DefaultAnnotation.
 	//
 	// Keep the part after the slash to 60 characters. The elections are stored under this key plus "-of" and "-by", and Kubernetes allows
 	// 63. With a longer key, the epochs of all elections are compared with each other, a leader does not step down for an object with a
-	// higher epoch, and the policy refuses rollbacks.
+	// higher epoch, and the policy rejects rollbacks.
 	Annotation string
 
-	// Resources are the resources for which the policy compares epochs, such as {Group: "apps", Resource: "deployments"}.
-	// Default: all. For each write to them, the API server needs some microseconds to evaluate the policy. A Client fences all resources.
+	// Resources are the resources for which the policy compares epochs, such as {Group: "apps", Resource: "deployments"}. Default: all.
+	// Evaluating the policy adds a few microseconds to each write. A Client fences all resources regardless.
 	Resources []schema.GroupResource
 
-	// HideStamps leaves the annotations of the fence out of every object that the client hands back. Code that copies or compares
-	// annotations then works as with the plain client. Write these objects only with a fenced client: an Update of another client
-	// would remove their stamps. Default: false, for programs that read their stamps with EpochOf.
+	// HideStamps omits the stamp annotations from every object that the client returns. Code that copies or compares annotations then works
+	// as with the plain client. Write these objects only with a fenced client: an Update by another client would remove their stamps.
+	// Default: false, for programs that read their stamps with EpochOf.
 	HideStamps bool
 }
 
@@ -74,8 +74,8 @@ func (f Fence) EpochOf(obj client.Object) (uint64, error) {
 	return epoch, nil
 }
 
-// Floor returns a function for the FenceFloor of an election. It lists objects of the type of list, and returns their highest
-// epoch, or 0. It ignores annotations that are not an epoch, or that are above 2^62. It is safe for concurrent use.
+// Floor returns a function for an election's FenceFloor. The function lists objects of the given type, and returns their highest epoch, or
+// 0. It ignores annotations that are not an epoch, or that are above 2^62. It is safe for concurrent use.
 //
 // The function is called before the candidate leads. Pass a reader without a cache, such as a manager's GetAPIReader: a cache may be
 // outdated or not started. For many objects a metav1.PartialObjectMetadataList is the cheapest list.

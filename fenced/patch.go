@@ -34,7 +34,7 @@ func parsePatch(patch client.Patch, obj client.Object) (parsedPatch, error) {
 		return nil, fmt.Errorf("fenced: the patch has type %q: use a merge patch, a JSON patch or an apply", patch.Type())
 	}
 	if err != nil {
-		return nil, fmt.Errorf("fenced: the patch is no valid %s: %w", patch.Type(), err)
+		return nil, fmt.Errorf("fenced: the patch is not a valid %s: %w", patch.Type(), err)
 	}
 	return parsed, nil
 }

@@ -32,8 +32,8 @@ const (
 )
 
 // YAML returns the ValidatingAdmissionPolicy that compares epochs, and its binding, for kubectl apply -f. Both are named after the
-// Annotation: the policy for billing.example.com/epoch is epoch.billing.example.com. If Resources are set, a hash of them follows. If
-// that is not a valid name, it is "epoch-" and a hash. For the zero Fence, YAML returns the file policy.yaml beside this package.
+// Annotation: the policy for billing.example.com/epoch is epoch.billing.example.com. If Resources are set, their hash is appended. If the
+// result is not a valid name, the name is "epoch-" and a hash. For the zero Fence, YAML returns this package's policy.yaml.
 func (f Fence) YAML() ([]byte, error) {
 	if err := f.check(); err != nil {
 		return nil, err
@@ -70,7 +70,7 @@ func (f Fence) policyName() string {
 	return name
 }
 
-// Policy returns the objects of YAML, for example to add a namespaceSelector before you create them.
+// Policy returns the same objects as [Fence.YAML], for example to add a namespaceSelector before you create them.
 func (f Fence) Policy() (*admissionv1.ValidatingAdmissionPolicy, *admissionv1.ValidatingAdmissionPolicyBinding, error) {
 	text, err := f.YAML()
 	if err != nil {
@@ -81,10 +81,9 @@ func (f Fence) Policy() (*admissionv1.ValidatingAdmissionPolicy, *admissionv1.Va
 	return policy, binding, errors.Join(d.Decode(policy), d.Decode(binding))
 }
 
-// Install applies the policy and its binding, under the field owner "go-redlock". It can be repeated. A policy for other Resources
-// stays in force until it is deleted.
-// The API server enforces a new policy about a second later. c needs the right to patch validatingadmissionpolicies and
-// validatingadmissionpolicybindings.
+// Install applies the policy and its binding, with the field owner "go-redlock". It is idempotent. A policy for other Resources stays in
+// force until it is deleted. The API server enforces a new policy about a second later. c needs permission to patch
+// validatingadmissionpolicies and validatingadmissionpolicybindings.
 func (f Fence) Install(ctx context.Context, c client.Client) error {
 	text, err := f.YAML()
 	if err != nil {

@@ -77,7 +77,7 @@ func (c *Client) read(ctx context.Context, target *unstructured.Unstructured) (r
 	if forbidden := err; apierrors.IsForbidden(forbidden) { // The dry run of an empty patch tells the same.
 		err = c.Client.Patch(ctx, stored, client.RawPatch(types.MergePatchType, []byte("{}")), client.DryRunAll)
 		if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) {
-			return revision{}, fmt.Errorf("%w: give the client the right to get the object: %w", errUnreadable, forbidden)
+			return revision{}, fmt.Errorf("%w: grant the client permission to get the object: %w", errUnreadable, forbidden)
 		}
 	}
 	if apierrors.IsNotFound(err) {

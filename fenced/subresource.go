@@ -15,8 +15,8 @@ import (
 // Status returns SubResource("status").
 func (c *Client) Status() client.SubResourceWriter { return c.SubResource("status") }
 
-// SubResource returns a client for a subresource. Its writes stamp the whole object first, because the API server ignores annotations
-// in most subresources. So they need the right to patch the object.
+// SubResource returns a client for a subresource. Its writes stamp the whole object first, because the API server ignores annotations in
+// most subresources. So they need permission to patch the object.
 func (c *Client) SubResource(name string) client.SubResourceClient {
 	return &subResource{c.Client.SubResource(name), c, name}
 }

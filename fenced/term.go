@@ -27,7 +27,7 @@ func (c *Client) termOf(ctx context.Context) (term, error) {
 		return term{}, err
 	}
 	if epoch > math.MaxInt64 {
-		return term{}, fmt.Errorf("fenced: the function for the epoch returns %d: return at most 2^63-1", epoch)
+		return term{}, fmt.Errorf("fenced: the epoch function returns %d: return at most 2^63-1", epoch)
 	}
 	if t := candidate.From(ctx); t.Epoch == epoch && c.keys.hasElections {
 		return term{epoch, t.Election, t.Lease}, nil

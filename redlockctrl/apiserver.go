@@ -16,10 +16,10 @@ import (
 	"github.com/ndyakov/go-redlock/resourcelock"
 )
 
-// CheckAPIServer returns an error while this replica cannot use the API server. It is the manager's own check, and works like that of
-// package apiwait. Give it to the field HealthCheck of shards, and to the field CanWork of a Runnable with its own election.
+// CheckAPIServer returns an error while this replica cannot use the API server. It is the manager's built-in check, and works like the
+// check in package apiwait. Use it as the HealthCheck of shards, or as the CanWork of a Runnable with its own election.
 //
-// It always passes without an address of Redis, because the manager is then that of ctrl.NewManager.
+// Without a Redis address it always passes, because the manager is then a plain controller-runtime manager.
 func (m *Manager) CheckAPIServer(ctx context.Context) error {
 	if m.apiServer == nil {
 		return nil

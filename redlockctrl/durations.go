@@ -25,7 +25,7 @@ type duration = leaderflags.Duration
 func (d *durations) settings() []leaderflags.DurationSetting {
 	return []leaderflags.DurationSetting{
 		{Target: &d.lease, Name: "lease-duration", Least: 10 * time.Millisecond, // The allowance for clock drift would use up a shorter lease.
-			Usage: "`duration` until a crashed leader is replaced; the other two durations follow it"},
+			Usage: "`duration` until a crashed leader is replaced; the other two durations are derived from it"},
 		{Target: &d.renew, Name: "renew-deadline", Least: time.Millisecond,
 			Usage: "`duration` for which a leader tries to renew its lease"},
 		{Target: &d.retry, Name: "retry-period", Least: time.Millisecond,

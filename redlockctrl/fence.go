@@ -7,12 +7,11 @@ import (
 	"github.com/ndyakov/go-redlock/fenced"
 )
 
-// FencedClient returns a client for your reconcilers, to use instead of that of GetClient. It is a [*fenced.Client], which stamps every
-// write with the epoch of the term, and refuses to write an object that a later leader has written. Set [fenced.Fence.HideStamps] unless
-// you read the stamps. Pass the context of Reconcile to each call. The client refuses to write on a follower, so give webhooks the
-// client of GetClient.
+// FencedClient replaces GetClient for your reconcilers. It returns a [*fenced.Client], which stamps every write with the current epoch, and
+// refuses to write an object that a later leader has written. Set [fenced.Fence.HideStamps] unless you read the stamps. Pass the Reconcile
+// context to each call. Writes fail on a follower, so use GetClient in webhooks.
 //
-// Without an address of Redis there are no epochs. FencedClient then returns the client of GetClient, and the log says so once.
+// Without a Redis address there are no epochs, so writes are not fenced. FencedClient then returns the plain client, and logs this once.
 func (m *Manager) FencedClient(fence fenced.Fence) (client.Client, error) {
 	stamping, err := fence.Client(m.GetClient(), election.EpochFrom) // A bad Fence must fail without Redis too.
 	if err != nil {

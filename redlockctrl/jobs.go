@@ -13,23 +13,23 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
-// ErrNoRedis says that [Manager.AddJobs] was called without an address of Redis, as in "make run". The manager still works, so a
-// program may go on without its jobs.
+// ErrNoRedis means that [Manager.AddJobs] was called without a Redis address, as in "make run". The manager still works, so a program can
+// continue without its jobs.
 var ErrNoRedis = errors.New("jobs need Redis, which has no address")
 
-// AddJobs lets the manager run jobs, each tick on one of its replicas, whether or not that replica leads. It also adds the liveness
-// check "jobs", or "jobs-2" and so on in further calls. Call it before Start. Use the Scheduler to change the jobs later, and do not
-// run it yourself. Without an address of Redis, the error is [ErrNoRedis].
+// AddJobs adds scheduled jobs to the manager. Each tick runs on one replica, which need not be the leader. AddJobs also adds the liveness
+// check "jobs", or "jobs-2" and so on in later calls. Call it before Start. Use the Scheduler to change the jobs later, but do not run it
+// yourself. Without a Redis address, AddJobs returns [ErrNoRedis].
 //
-// The zero Config will do: Manager, Identity, Logger and Registerer default to those of this manager. The default Namespace is the
-// namespace of the election, a dot, and [Config.Name], such as "billing.my-operator". So clusters with their own names each run every
-// tick, and a change of the name makes all jobs new. To keep the records of jobs that have run before, give their Namespace.
+// The zero Config works: Manager, Identity, Logger and Registerer default to this manager's. The default Namespace is the election
+// namespace, a dot, and [Config.Name], such as "billing.my-operator". So clusters with different names each run every tick, and after a
+// rename all jobs start without records. To keep existing records, set Namespace to its previous value.
 //
-// A replica leaves ticks to the others while it has lost the API server, or fails [Config.CanWork] or the CanWork of cfg. If all
-// replicas do, ticks still run, up to 30s late: see [cronjob.Config.CanWork]. With AndLease only the check of cfg counts.
-// A leader that steps down or has lost the lease interrupts its runs without a grace period, and another replica repeats them.
+// A replica leaves ticks to the others while it cannot reach the API server, or fails [Config.CanWork] or cfg.CanWork. If that applies to
+// all replicas, ticks still run, up to 30s late: see [cronjob.Config.CanWork]. With AndLease, only cfg.CanWork applies. A leader that steps
+// down or loses the lease interrupts its runs without a grace period, and another replica repeats them.
 //
-// Redis alone keeps the records of jobs, also with OrLease. See https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#jobs.
+// Job records are stored only in Redis, even with OrLease. See https://github.com/ndyakov/go-redlock/blob/main/docs/operators.md#jobs.
 func (m *Manager) AddJobs(cfg cronjob.Config, jobs ...cronjob.Job) (*cronjob.Scheduler, error) {
 	if m.Redis == nil {
 		return nil, fmt.Errorf("redlockctrl: %w: give --%s, or set REDLOCK_REDIS", ErrNoRedis, m.addressFlag)

@@ -29,12 +29,11 @@ import (
 type Manager struct {
 	manager.Manager
 
-	// Redis is the connection of the election. Other elections, locks and jobs may use it until Start returns. It is nil without an
-	// address of Redis.
+	// Redis is the election's connection. Other elections, locks and jobs may use it until Start returns. It is nil without a Redis
+	// address.
 	Redis *connect.Connection
 
-	// Lock is what the manager's elector holds. It tells the identity of this replica, and the epoch of its term. It is nil without an
-	// address of Redis.
+	// Lock is the manager's resource lock. It reports this replica's identity and current epoch. It is nil without a Redis address.
 	Lock *resourcelock.Lock
 
 	apiServer    *kubeapi.Monitor
@@ -51,66 +50,66 @@ type Manager struct {
 	schedulers  atomic.Int32
 }
 
-// NewManager replaces ctrl.NewManager. It reads the environment variables, and logs which kind of election it uses. Without an address
-// of Redis, it builds the manager as ctrl.NewManager does. The rest of this comment describes a manager with an address.
+// NewManager replaces ctrl.NewManager. It reads the environment variables, and logs the election mode. Without a Redis address, it behaves
+// like ctrl.NewManager. The rest of this comment describes a manager with an address.
 //
-// In Reconcile and in other Runnables, [election.EpochFrom] returns the epoch of the term, also with Redlock. When the lease is lost,
-// the contexts of all Runnables end with the cause [election.ErrLost].
+// In Reconcile and other Runnables, [election.EpochFrom] returns the current epoch, including on Redlock. When the lease is lost, the
+// contexts of all Runnables are cancelled with the cause [election.ErrLost].
 //
-// # The election fields of the options
+// # Leader election options
 //
-//   - LeaderElection is always turned on.
-//   - LeaderElectionID is required, and LeaderElectionNamespace is required outside of a Pod. Both name the election, as with a Lease.
+//   - LeaderElection is always enabled.
+//   - LeaderElectionID is required, and so is LeaderElectionNamespace outside a Pod. They identify the election, as with a Lease.
 //   - LeaderElectionReleaseOnCancel lets the next replica lead within milliseconds of a shutdown. Without it, that replica waits until
 //     the lease has expired.
 //   - LeaseDuration, RenewDeadline and RetryPeriod mean the same as with a Lease, and default to 15s, 10s and 2s. Flags and variables
 //     override them: see [Config.BindFlags].
-//   - LeaderElectionConfig gives the cluster and the user for the Kubernetes Lease, for the events and for the Pod's label.
+//   - LeaderElectionConfig selects the cluster and user for the Kubernetes Lease, events and the Pod label.
 //   - LeaderElectionLabels go on the Kubernetes Lease, if there is one. Redis has no labels: use [Config.Advertise].
-//   - LeaderElectionResourceLock is ignored, because client-go knows only leases.
-//   - LeaderElectionResourceLockInterface is refused.
-//   - EventBroadcaster does not get the events of the election.
+//   - LeaderElectionResourceLock is ignored, because client-go supports only leases.
+//   - LeaderElectionResourceLockInterface is rejected.
+//   - EventBroadcaster does not receive election events.
 //
-// Elected, the warm-up of controllers and the metric leader_election_master_status work as with a Lease.
+// Elected, controller warm-up and the leader_election_master_status metric work as with a Lease.
 //
 // # Readiness
 //
-// The readiness check "redis-election" fails until this replica has once shown that it could lead. So a rollout stops if Redis refuses
-// the replica's password or its commands, or if the replica needs the Kubernetes Lease and may not update it. With OrLease, a replica
-// gets ready while it cannot reach Redis. With Redis alone it does not. A later outage never makes a replica unready, so its webhooks
-// stay in service.
+// The readiness check "redis-election" fails until this replica has verified that it could lead. So a rollout stops at its first Pod if
+// Redis rejects the password or commands, or if the replica needs the Kubernetes Lease and lacks permission to update it. With OrLease, a
+// replica becomes ready even if Redis is unreachable. With Redis alone it does not. A later outage never makes a replica unready, so its
+// webhooks stay in service.
 //
-// Readiness does not wait for the cache, because the cache may need your conversion webhook, which gets requests only when its Pod is
-// ready. For the same reason, readiness waits for an answer of [Config.FenceFloor] only in a manager without webhooks.
+// Readiness does not wait for the cache, because the cache may need your conversion webhook, which receives requests only when its Pod is
+// ready. For the same reason, readiness waits for [Config.FenceFloor] only in a manager without webhooks.
 //
-// # Outages of the API server
+// # API server outages
 //
-// The manager's clients have what package apiwait offers. Its probe reads the Lease. It asks /livez instead if there is no Lease, or if
-// LeaderElectionConfig names another server or user.
+// The manager's clients have package apiwait built in. The probe reads the Lease, or /livez if there is no Lease or if LeaderElectionConfig
+// names another server or user.
 //
-//   - While the server fails, the failed requests of informers and reconcilers wait for its return: see [Config.NoWaitForAPIServer].
-//   - A leader that alone has lost the server makes way for another replica. [Manager.CheckAPIServer] does the same for shards and for
-//     Runnables with their own election.
-//   - If a connection serves no request for 10s, the manager closes it, and its clients connect again.
-//   - If the server refuses the leader's credentials for two thirds of the LeaseDuration, after it has accepted them before, Start
-//     returns [election.ErrLost]. So it does if the server has a new CA. The next process reads the credentials and the CA again.
-//   - If the Lease goes back to an earlier version, etcd was restored, and the caches are wrong. Start then returns an error in the
+//   - During an outage, failed informer and reconciler requests wait until the server is back: see [Config.NoWaitForAPIServer].
+//   - If only the leader cannot reach the server, it hands over. [Manager.CheckAPIServer] does the same for shards and for Runnables with
+//     their own election.
+//   - If a connection serves no request for 10s, the manager closes it, and its clients reconnect.
+//   - If the server rejects the leader's previously valid credentials for two thirds of the LeaseDuration, Start returns
+//     [election.ErrLost]. The same applies if the server has a new CA. A restart reloads the credentials and the CA.
+//   - If the Lease reverts to an earlier version, etcd has been restored, and the caches are invalid. Start then returns an error in the
 //     leader, and in each follower that has an informer.
 //
-// The manager works with a copy of cluster, which GetConfig returns. Make your other clients from that copy, or call apiwait.Enable on
-// cluster first. The requests for the Lease ignore its rate limit.
+// The manager uses a copy of cluster, which GetConfig returns. Create your other clients from that copy, or call apiwait.Enable on cluster
+// first. Lease requests bypass its rate limit.
 //
 // # Metrics, events and logs
 //
-// The manager serves the metrics of the election with its others: see
+// The manager's /metrics endpoint includes the election metrics: see
 // https://github.com/ndyakov/go-redlock/blob/main/docs/operating.md#metrics.
 //
-// It records the events "became leader" and "stopped leading", and the warning WaitingForLeader. That needs the right to create events.
-// Without that right it logs one line, and works as usual.
+// The manager records the Kubernetes events "became leader" and "stopped leading", and the warning WaitingForLeader. Without permission to
+// create events, it logs one line and works as usual.
 //
-// The election logs to the manager's logger, under the name "redlock". go-redis logs there too, as "redlock.go-redis". It has one
-// logger for all its clients in the process, so that includes your own clients. To choose another, call redis.SetLogger in main. With
-// OrLease its lines about failed connections come once a minute, at level 1, because the election reports an outage of Redis itself.
+// The election logs to the manager's logger, under the name "redlock". go-redis logs there too, as "redlock.go-redis". Its logger is
+// global, so this includes your own Redis clients. To use another logger, call redis.SetLogger in main. With OrLease, go-redis connection
+// failures are logged once a minute, at level 1, because the election already reports Redis outages.
 func (c Config) NewManager(cluster *rest.Config, o manager.Options) (*Manager, error) {
 	m := new(Manager)
 	if err := m.build(c, cluster, o); err != nil {
@@ -168,7 +167,7 @@ func (m *Manager) buildManager(c Config, cluster *rest.Config, o manager.Options
 
 func (m *Manager) buildOnRedis(c Config, cluster *rest.Config, o manager.Options, logger logr.Logger) (err error) {
 	if cluster == nil {
-		return errors.New("the rest.Config is nil: give that of the cluster")
+		return errors.New("the rest.Config is nil: pass the cluster's config")
 	}
 	if err := complete(&o); err != nil {
 		return err

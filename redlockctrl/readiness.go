@@ -66,8 +66,8 @@ func (r *readiness) check(*http.Request) error {
 	return errNotShown
 }
 
-// GetWebhookServer returns the manager's webhook server. From then on readiness does not wait for Config.FenceFloor, which may need
-// one of its webhooks.
+// GetWebhookServer returns the manager's webhook server. After this call, readiness does not wait for Config.FenceFloor, which may need one
+// of its webhooks.
 func (m *Manager) GetWebhookServer() webhook.Server {
 	if m.ready != nil {
 		m.ready.hasWebhooks.Store(true)

@@ -17,18 +17,18 @@ import (
 // not wait for its TTL.
 const lossGrace = 250 * time.Millisecond
 
-// Start runs the manager, and then closes the connection to Redis. End the process when it returns, because work that ignores its
-// context may still run.
+// Start runs the manager, and then closes the Redis connection. Exit when it returns, because work that ignores its context may still be
+// running.
 //
 // When ctx ends, controller-runtime waits for the Runnables for up to GracefulShutdownTimeout, 30s by default. With
-// LeaderElectionReleaseOnCancel it then releases the lease, even if a Runnable still runs. A leader that steps down stops in the same
-// way, but releases the lease with or without that option, and Start returns [election.ErrSteppedDown]. The release is the last step of
-// Start. A leader that steps down because it has lost the API server releases nothing: the next leader waits for LeaseDuration minus
-// RenewDeadline after Start has returned.
+// LeaderElectionReleaseOnCancel it then releases the lease, even if a Runnable is still running. A leader that steps down stops in the same
+// way, but releases the lease regardless of that option, and Start returns [election.ErrSteppedDown]. The release is the last step of
+// Start. A leader that steps down because it cannot reach the API server does not release the lease: the next leader waits for
+// LeaseDuration minus RenewDeadline after Start returns.
 //
-// After a loss of the lease, Start waits only 250ms for the Runnables, and returns [election.ErrLost]. If a Runnable still runs then,
-// the lease is not released, and the next leader waits until it has expired. Keep GracefulShutdownTimeout above those 250ms, or
-// controller-runtime releases the lease under running work.
+// When the lease is lost, Start waits only 250ms for the Runnables, and returns [election.ErrLost]. If a Runnable is still running, the
+// lease is not released, and the next leader waits until it expires. Keep GracefulShutdownTimeout above 250ms, or controller-runtime
+// releases the lease while work is running.
 func (m *Manager) Start(ctx context.Context) error {
 	if m.hasStarted.Swap(true) {
 		return errors.New("redlockctrl: manager already started")

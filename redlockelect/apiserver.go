@@ -15,9 +15,9 @@ import (
 	"github.com/ndyakov/go-redlock/internal/kube/kubelease"
 )
 
-// WrapTransport is for rest.Config.Wrap. It lets requests wait out an outage of the API server, but only while RunOrDie runs with Redis.
+// WrapTransport is for rest.Config.Wrap. It lets requests wait out an API server outage, but only while RunOrDie runs with Redis.
 //
-// Deprecated: Use apiwait.Enable, which does the same, and also works without an address of Redis.
+// Deprecated: Use apiwait.Enable, which does the same, and also works without a Redis address.
 func (e *Elector) WrapTransport(next http.RoundTripper) http.RoundTripper {
 	return &transport{elector: e, next: next}
 }

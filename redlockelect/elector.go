@@ -14,12 +14,12 @@ import (
 	"github.com/ndyakov/go-redlock/internal/warning"
 )
 
-// Elector runs the elections of a process, which share one connection to Redis. The zero value is ready to use. It is safe for
-// concurrent use once the flags are parsed, and must not be copied.
+// Elector runs a process's elections over one shared Redis connection. The zero value is ready to use. It is safe for concurrent use once
+// the flags are parsed, and must not be copied.
 type Elector struct {
-	// Registerer gets the metrics of each election with Redis: see
-	// https://github.com/ndyakov/go-redlock/blob/main/docs/operating.md#metrics. They stay registered until the context of that election
-	// ends, so their counters go on from one call to the next. Default: no metrics.
+	// Registerer registers the metrics of each election that uses Redis: see
+	// https://github.com/ndyakov/go-redlock/blob/main/docs/operating.md#metrics. They stay registered until the election's context ends, so
+	// counters keep their values across calls. Default: no metrics.
 	Registerer prometheus.Registerer
 
 	flags    *settings // It is nil before BindFlags.
@@ -44,27 +44,27 @@ func (e *Elector) BindFlags(flags *flag.FlagSet) {
 	leaderflags.BindProofOfDeath(flags, leaderflags.Prefix, &s.noProofOfDeath)
 }
 
-// RunOrDie replaces leaderelection.RunOrDie. Without an address of Redis it runs client-go's own elector. Like that function, it returns
-// after one term or when ctx ends, and panics if its configuration is invalid. You may call it in a loop, from OnStoppedLeading, and
-// for several Leases at once. The rest of this comment describes a call with an address.
+// RunOrDie replaces leaderelection.RunOrDie. Without a Redis address it runs client-go's own elector. Like client-go's function, it returns
+// after one term or when ctx ends, and panics if its configuration is invalid. You may call it in a loop, from OnStoppedLeading, and for
+// several Leases at once. The rest of this comment describes a call with an address.
 //
-// config.Lock must be client-go's *LeaseLock, which gives the name of the election, the identity, the client and the event recorder.
-// Coordinated and Recovery are refused. The election logs to klog.FromContext(ctx), and so does go-redis. Clusters that share a Redis
-// and the name of a Lease each need their own database, as in redis://HOST:6379/2.
+// config.Lock must be client-go's *LeaseLock, which provides the election name, identity, client and event recorder. Coordinated and
+// Recovery are rejected. The election and go-redis log to klog.FromContext(ctx). Clusters that share a Redis and a Lease name each need
+// their own database, as in redis://HOST:6379/2.
 //
 // This package has no WriteGate, with or without an address. A program with Recovery needs that gate, so it must keep client-go's own
 // elector, or turn Recovery off.
 //
-// In the context of OnStartedLeading, election.EpochFrom returns the epoch. That context ends as soon as the lease is lost, and
-// OnStoppedLeading follows at once. A restore of etcd ends the call in followers too, because their caches are wrong.
+// election.EpochFrom returns the epoch from the OnStartedLeading context. That context is cancelled as soon as the lease is lost, and
+// OnStoppedLeading is called immediately. After an etcd restore, RunOrDie returns on followers too, because their caches are invalid.
 //
-// A leader also steps down, whatever ReleaseOnCancel says. The context then ends, and the lease is released when both callbacks have
-// returned. If the program exits in OnStoppedLeading, or if the leader alone has lost the API server, the next leader waits for
+// A leader can also step down, regardless of ReleaseOnCancel. The context is then cancelled, and the lease is released when both callbacks
+// have returned. If the program exits in OnStoppedLeading, or if only the leader cannot reach the API server, the next leader waits for
 // LeaseDuration minus RenewDeadline instead. See https://github.com/ndyakov/go-redlock/blob/main/docs/client-go.md#stopping.
 //
-// Unlike client-go, a process does not take a Lease just because that names its identity, which another process may still use. It
-// takes the Lease at once if the holder was an earlier call of this Elector, or an earlier process of this container. Until it leads
-// itself, OnNewLeader does not get its identity.
+// Unlike with client-go, a process does not take a Lease just because the holder has the same identity: another process may still be using
+// it. It takes the Lease immediately if the holder was an earlier call on this Elector, or an earlier process in this container.
+// OnNewLeader is not called with this process's identity until the process leads.
 func (e *Elector) RunOrDie(ctx context.Context, config leaderelection.LeaderElectionConfig) {
 	le, err := e.configure(config)
 	if err == nil {

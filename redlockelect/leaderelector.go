@@ -13,8 +13,8 @@ import (
 	"github.com/ndyakov/go-redlock/internal/backoff"
 )
 
-// LeaderElector has the methods of client-go's type of that name. [Elector.NewLeaderElector] returns one. It is safe for concurrent
-// use, but only one Run may be active at a time.
+// LeaderElector has the methods of client-go's LeaderElector. Create one with [Elector.NewLeaderElector]. It is safe for concurrent use,
+// but only one Run may be active at a time.
 type LeaderElector struct {
 	elector  *Elector
 	settings settings
@@ -24,8 +24,8 @@ type LeaderElector struct {
 	latest atomic.Pointer[run]           // It is nil before the first Run with Redis.
 }
 
-// NewLeaderElector replaces leaderelection.NewLeaderElector. It reads the flags and the variables, and returns an error for what would
-// make [Elector.RunOrDie] panic. It does not use the network.
+// NewLeaderElector replaces leaderelection.NewLeaderElector. It reads the flags and environment variables, and returns an error where
+// [Elector.RunOrDie] would panic. It does not use the network.
 func (e *Elector) NewLeaderElector(config leaderelection.LeaderElectionConfig) (*LeaderElector, error) {
 	le, err := e.configure(config)
 	if err == nil {
@@ -63,8 +63,8 @@ func (le *LeaderElector) tryRun() error {
 
 func wrap(err error) error { return fmt.Errorf("redlockelect: %w", err) }
 
-// Run takes part in the election as [Elector.RunOrDie] describes, and also gives config.WatchDog its elector. If a file with a password
-// or a certificate has become unreadable, it logs that, waits for a RetryPeriod, and ends as after a term.
+// Run joins the election as [Elector.RunOrDie] describes, and registers the elector with config.WatchDog. If a password or certificate file
+// has become unreadable, Run logs the error, waits for a RetryPeriod, and finishes as if a term had ended.
 func (le *LeaderElector) Run(ctx context.Context) {
 	if err := le.run(ctx); err != nil {
 		loggerOf(ctx).Error(wrap(err), "Cannot take part in the election")
@@ -109,8 +109,8 @@ func (le *LeaderElector) IsLeader() bool {
 	return le.stock.IsLeader()
 }
 
-// GetLeader returns the identity of the leader that was observed last, or "". With Redis it returns the identity of this process only
-// while that leads.
+// GetLeader returns the identity of the last observed leader, or "". With Redis, it returns this process's identity only while this process
+// leads.
 func (le *LeaderElector) GetLeader() string {
 	r := le.latest.Load()
 	if r == nil {
@@ -125,7 +125,7 @@ func (le *LeaderElector) GetLeader() string {
 	return ""
 }
 
-// Check returns an error if this process was the leader, and has not renewed its lease for a LeaseDuration and this much longer.
+// Check returns an error if this process was the leader, and has not renewed its lease for LeaseDuration plus maxTolerableExpiredLease.
 func (le *LeaderElector) Check(maxTolerableExpiredLease time.Duration) error {
 	if r := le.latest.Load(); r != nil {
 		return r.stock.Check(maxTolerableExpiredLease)

@@ -50,11 +50,11 @@ func validate(s settings, config leaderelection.LeaderElectionConfig) (*rl.Lease
 	lease, isLease := config.Lock.(*rl.LeaseLock)
 	switch {
 	case !isLease:
-		return nil, fmt.Errorf("LeaderElectionConfig.Lock is a %T: give client-go's *LeaseLock, or remove the address of Redis", config.Lock)
+		return nil, fmt.Errorf("LeaderElectionConfig.Lock is a %T: use client-go's *LeaseLock, or remove the Redis address", config.Lock)
 	case lease.Client == nil:
 		return nil, errors.New("LeaseLock.Client is nil: give clientset.CoordinationV1()")
 	case config.Coordinated:
-		return nil, errors.New("LeaderElectionConfig.Coordinated is true: turn it off, or remove the address of Redis")
+		return nil, errors.New("LeaderElectionConfig.Coordinated is true: turn it off, or remove the Redis address")
 	case hasRecovery(config):
 		return nil, errors.New("LeaderElectionConfig.Recovery is set: " + adviceOnRecovery)
 	}

@@ -6,19 +6,24 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
-// ErrSteppedDown says that the leader was asked to step down, or is unhealthy.
+// ErrSteppedDown means that the leader was asked to step down, or is unhealthy.
 //
-// Deprecated: Use election.ErrSteppedDown, which is the same value and stands beside the other causes, such as election.ErrLost.
+// Deprecated: Use election.ErrSteppedDown, which is the same value and is declared with the other causes, such as election.ErrLost.
 var ErrSteppedDown = candidate.ErrSteppedDown
 
 // Context returns a copy of parent for one LeaderElector.Run. It is cancelled
-//   - with the cause election.ErrLost, which is also redlock.ErrLockLost, when the lease is lost, so that the elector stops leading
-//     at once, and not at its RenewDeadline; and when the elector stops leading without a release;
-//   - with the cause election.ErrSteppedDown when the leader was asked to step down or is unhealthy. The work has had no time to
-//     stop, so an elector with ReleaseOnCancel then hands over only after LeaseDuration minus RenewDeadline, or at the CancelFunc;
+//   - with the cause election.ErrLost, which also matches redlock.ErrLockLost, when the lease is lost or the elector stops leading without
+//     releasing it;
+//   - with the cause election.ErrSteppedDown when the leader was asked to step down or is unhealthy. The work has had no time to stop, so
+//     an elector with ReleaseOnCancel hands over only after LeaseDuration minus RenewDeadline, or when you call the CancelFunc;
 //   - with the cause redlock.ErrNotHeld before the lease is released. client-go may release it while the work is still running.
 //
-// A lease that the elector has acquired without leading, as in a MultiLock that lacks the other one, does not cancel it.
+// If the elector has acquired the lease but does not lead, as in a MultiLock that lacks its other lock, that lease never cancels the
+// context.
+//
+// Without this context or mgr.Add(lock), client-go releases the lease before it stops the work. It also keeps leading after the lease is
+// lost, for one RenewDeadline from its first failed renewal. With the default durations, that is up to 12s after the last successful
+// renewal.
 //
 // Once the elector leads, election.EpochFrom returns the epoch of its term. Call the CancelFunc when Run and the work have
 // returned: it frees the context, and releases a lease that was lost or whose leader has stepped down. Others would otherwise wait
@@ -31,19 +36,31 @@ func (l *Lock) Context(parent context.Context) (context.Context, context.CancelF
 	}
 }
 
-// BaseContext is for manager.Options.BaseContext of controller-runtime: it ends the contexts of all Runnables as soon as the
-// lease of a leader is lost, those of reconcilers, webhooks, probes and metrics included. Otherwise the manager first waits for
-// the Runnables that do not need leader election, for GracefulShutdownTimeout at most. Runnables should return nil when their
-// context ends: the manager's Start returns the first error. With it, election.EpochFrom works in Reconcile.
+// BaseContext is for controller-runtime's manager.Options.BaseContext. It cancels the contexts of all Runnables as soon as the lease is
+// lost, including reconcilers, webhooks, probes and metrics. Without it, the manager first waits up to GracefulShutdownTimeout for the
+// Runnables that do not need leader election. It also makes election.EpochFrom work in Reconcile.
+//
+// Create the lock as in the package overview, with apiwait. Pass the lock and BaseContext to the manager, and add the lock as a Runnable.
+// All three are needed to stop the work in time:
+//
+//	mgr, err := ctrl.NewManager(cluster, ctrl.Options{
+//		LeaderElection:                      true,
+//		LeaderElectionResourceLockInterface: lock,
+//		BaseContext:                         lock.BaseContext,
+//	})
+//	...
+//	err = mgr.Add(lock)
+//
+// Runnables should return nil when their context ends, because the manager's Start returns the first error.
 func (l *Lock) BaseContext() context.Context { return l.BaseContextFrom(context.Background()) }
 
-// BaseContextFrom is BaseContext for a program that has a base context of its own.
+// BaseContextFrom is like BaseContext, but derives the context from parent.
 func (l *Lock) BaseContextFrom(parent context.Context) context.Context {
 	return l.core().BaseContextFrom(parent)
 }
 
-// Start implements a controller-runtime Runnable: after mgr.Add(lock) the manager stops as soon as the lease of a leader is
-// lost. Start returns election.ErrLost then, election.ErrSteppedDown when the leader steps down, and nil when ctx ends.
+// Start implements a controller-runtime Runnable: after mgr.Add(lock), the manager stops as soon as the lease is lost. Start returns
+// election.ErrLost in that case, election.ErrSteppedDown when the leader steps down, and nil when ctx ends.
 func (l *Lock) Start(ctx context.Context) error { return l.core().Start(ctx) }
 
 // NeedLeaderElection returns false: a manager starts the lock whether or not it leads.

@@ -91,7 +91,7 @@ func TestClientThatCannotReadLeavesTheComparisonToThePolicy(t *testing.T) {
 	log.Want(1, "only the admission policy of package fenced protects objects of kind Deployment.apps")
 
 	// The policy cannot check a deletion, so that needs an object which shows the epoch of this term.
-	if err := showing().Delete(inEpoch(t, 1), former.obj); !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), "the right to get") {
+	if err := showing().Delete(inEpoch(t, 1), former.obj); !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), "permission to get") {
 		t.Errorf("Delete of an object without a version: %v", err)
 	}
 	must.Succeed(t, showing().Delete(inEpoch(t, 2), d))

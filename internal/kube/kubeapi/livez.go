@@ -85,7 +85,7 @@ func (l *livez) probe(ctx context.Context) {
 		if !m.HasWatched() {
 			l.logsBlindSpot.Do(func() {
 				m.log("The API server fails /livez but still answers; without a Lease or an informer, this process cannot tell whether "+
-					"it has lost etcd, and works on", "reason", err.Error())
+					"it has lost etcd, and keeps working", "reason", err.Error())
 			})
 		}
 		err = nil

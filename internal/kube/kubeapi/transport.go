@@ -122,7 +122,7 @@ func (t *transport) mayBeOutage(r *http.Request, s sender, answer *http.Response
 }
 
 // errBroken replaces the error of a broken connection. It cannot quote that error, because client-go looks at the text.
-var errBroken = errors.New("the API server, or a proxy before it, breaks the connection")
+var errBroken = errors.New("the API server, or a proxy in front of it, breaks the connection")
 
 // final returns a failure in a form that client-go does not repeat. It would otherwise send the request ten more times.
 func final(answer *http.Response, err error) (*http.Response, error) {

@@ -85,7 +85,7 @@ func (s *andLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) 
 	}
 	defer leave()
 	if !s.mayTake {
-		return nil, errors.New("the last read has not found the Kubernetes Lease and Redis free")
+		return nil, errors.New("the last read did not find the Kubernetes Lease and Redis free")
 	}
 	s.mayTake = false
 	both := &andLeaseTerm{store: s, claim: kubelease.Claim{LeaseDuration: attempt.LeaseDuration}}

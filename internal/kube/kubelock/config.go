@@ -96,7 +96,7 @@ func (c Config) checkTTL(ttl time.Duration) error {
 		return fmt.Errorf("a lease lasts from 1ms to %v", redlock.MaxExpiry)
 	}
 	if c.Manager.Validity(ttl) <= 0 {
-		return fmt.Errorf("it must be longer than the clock drift that is allowed for")
+		return fmt.Errorf("it must be longer than the clock drift allowance")
 	}
 	return nil
 }

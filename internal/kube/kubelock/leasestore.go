@@ -48,7 +48,7 @@ type leaseStore struct {
 func newLeaseStore(l *Lock, field string, lease *Lease) (*leaseStore, error) {
 	switch {
 	case lease.Client == nil:
-		return nil, fmt.Errorf("%s.Client is nil: give that of the cluster", field)
+		return nil, fmt.Errorf("%s.Client is nil: set it to clientset.CoordinationV1()", field)
 	case l.cfg.Namespace == "":
 		return nil, fmt.Errorf(`Namespace is "": %s needs that of the Lease`, field)
 	}

@@ -20,7 +20,7 @@ func (l *Lock) LogStart(redis string, isVolatile bool) {
 		"proofOfDeath", proof, "volatile", isVolatile, "priority", l.cfg.Priority)
 	switch {
 	case l.cfg.OrLease != nil:
-		logger.Info("Electing with a Kubernetes Lease; Redis carries the leader through an outage of the API server",
+		logger.Info("Electing with a Kubernetes Lease; Redis lets the leader survive an API server outage",
 			"maxAPIOutage", kubelease.MaxOutage(l.cfg.MaxAPIOutage, l.cfg.LeaseDuration).String())
 	case l.cfg.AndLease != nil:
 		logger.Info("Electing with a Kubernetes Lease and Redis; the leader needs both")

@@ -181,7 +181,7 @@ func (s *orLeaseStore) checkMark(h candidate.Holder) error {
 	case s.mark.Election != s.candidate.Election:
 		return fmt.Errorf("the leader's election has the name %q in Redis, and this replica's has %q", s.mark.Election, s.candidate.Election)
 	case quorum < s.mark.Quorum:
-		return fmt.Errorf("a majority of the leader's Redis nodes is %d, and one of this replica's is only %d", s.mark.Quorum, quorum)
+		return fmt.Errorf("a majority of the leader's Redis nodes is %d, but a majority of this replica's nodes is only %d", s.mark.Quorum, quorum)
 	case h.HolderIdentity == candidate.UnknownHolder && h.TTL > s.follower.Lease.LeaseDuration:
 		return fmt.Errorf("the key %s holds no term, and does not expire like one: delete it", s.candidate.Keys.Lease)
 	default:
@@ -270,7 +270,7 @@ func (s *orLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) (
 		backoff.Sleep(ctx, wait)
 	}
 	if s.advanceClock(); s.follower.Next() != orlease.Take {
-		return nil, errors.New("the last read has not found the Kubernetes Lease free")
+		return nil, errors.New("the last read did not find the Kubernetes Lease free")
 	}
 	ttl := attempt.LeaseDuration
 	claim := kubelease.Claim{LeaseDuration: ttl, IsOrLease: true}

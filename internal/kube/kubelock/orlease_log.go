@@ -100,7 +100,7 @@ func (t *orLeaseTerm) explainFailure() error {
 	case t.redis.renewal.err != nil:
 		inRedis = "Redis fails too (" + candidate.Explain(t.redis.renewal.err) + ")"
 	case t.lease.marks(&t.redis) && t.redis.copy.Held() && t.lease.markValidUntil.After(t.lease.validUntil):
-		inRedis = fmt.Sprintf("Redis may carry a leader only for MaxAPIOutage, %v", t.maxOutage)
+		inRedis = fmt.Sprintf("a leader may rely on Redis only for MaxAPIOutage, %v", t.maxOutage)
 	}
 	return fmt.Errorf("the API server has confirmed no write of the Lease for %v, and %s: %w", age, inRedis, leaseErr)
 }

@@ -37,7 +37,7 @@ func BindUnlessTaken(flags *flag.FlagSet, prefix, setting, usage string, set fun
 
 // BindProofOfDeath adds the flag that turns the proof of death off.
 func BindProofOfDeath(flags *flag.FlagSet, prefix string, isOff *bool) {
-	const usage = "end the term of a crashed leader as soon as its container starts again (default true)"
+	const usage = "end a crashed leader's term as soon as its container restarts (default true)"
 	flags.BoolFunc(prefix+"-proof-of-death", usage, func(value string) error {
 		isOn, err := strconv.ParseBool(value)
 		if err != nil {
@@ -66,7 +66,7 @@ type DurationSetting struct {
 // MaxAPIOutage returns the setting of that name.
 func MaxAPIOutage(target *Duration) DurationSetting {
 	return DurationSetting{Target: target, Name: "max-api-outage", Least: time.Millisecond,
-		Usage: "`duration` for which a leader goes on without the API server, and the longest wait for the next one (default 8 lease durations)"}
+		Usage: "`duration` for which a leader survives without the API server, and the worst-case failover time (default 8 lease durations)"}
 }
 
 // CheckMaxAPIOutage refuses an outage that is given, and is shorter than the lease.
