@@ -1,8 +1,8 @@
-# Alerts for elections (election.Config.Registerer) and for leases (package redlockprom). Thresholds are those of the default
+# Alerts for elections (election.Config.Registerer) and for leases (package redlockprom). Thresholds assume the default
 # durations: LeaseDuration 15 s, RenewDeadline 10 s, RetryPeriod 2 s, OperationTimeout 500 ms. docs/operating.md says what to do.
 #
-# The labels cluster and namespace come from the scrape, and keep installations apart. A scrape may lack them.
-# A rule on a histogram asks for the classic form, and after "or" for the native form. That needs Prometheus 2.40 or later.
+# The labels cluster and namespace come from the scrape, and keep installations apart. Both are optional.
+# Histogram rules query the classic form, and after "or" the native form, which needs Prometheus 2.40 or later.
 groups:
   - name: leader-election
     rules:
@@ -12,28 +12,28 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.name }}: its candidates run, and none of them leads"
+          summary: "{{ $labels.name }}: candidates are running, but there is no leader"
       - alert: TwoLead
         expr: sum by (cluster, namespace, name) (redlock_leader_election_master_status) > 1
-        for: 1m # scrapes of two processes are not of one moment: a handover may look like two
+        for: 1m # scrapes are not simultaneous, so a handover can look like two leaders
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.name }}: do all candidates use the same Redis?"
+          summary: "{{ $labels.name }}: more than one leader; do all candidates use the same Redis?"
       - alert: LeaderOnOneStore
         expr: max by (cluster, namespace, name, store) (redlock_leader_election_store_missing{store="lease"}) > 0
         for: 30s # the term ends a few seconds before MaxAPIOutage, 2m; so scrape and evaluate at least every 30s
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.name }}: its leader cannot renew its Lease on the API server, and stops within MaxAPIOutage"
+          summary: "{{ $labels.name }}: the leader cannot renew its Kubernetes Lease, and will stop within MaxAPIOutage"
       - alert: LeaderOnOneStore
         expr: max by (cluster, namespace, name, store) (redlock_leader_election_store_missing{store="redis"}) > 0
-        for: 2m # a failover of Redis is over by then
+        for: 2m # longer than a Redis failover
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.name }}: its leader has lost the store {{ $labels.store }}, and leads on the other alone"
+          summary: "{{ $labels.name }}: the leader cannot use Redis, and depends on its Lease"
       - alert: FollowerLacksRedis
         expr: |-
           max by (cluster, namespace, name) (redlock_leader_election_follower_lacks_redis) > 0
@@ -52,15 +52,15 @@ groups:
         labels:
           severity: warning
         annotations: # more than a RetryPeriod
-          summary: "{{ $labels.name }}: a renewal in Redis took long or failed; without OrLease, a leader stops at its RenewDeadline"
+          summary: "{{ $labels.name }}: a Redis renewal was slow or failed; without OrLease, a leader stops at its RenewDeadline"
       - alert: LeadershipLost
         expr: sum by (cluster, namespace, name, reason) (increase(redlock_leader_election_losses_total[15m])) > 0
         labels:
           severity: warning
         annotations:
           summary: "{{ $labels.name }}: a term was lost: {{ $labels.reason }}"
-      # A manager of redlockctrl exits at a loss, before its counter is scraped. So this rule finds an instance that is back without
-      # the epoch that it had, and leaves out terms whose release the next leader has reported.
+      # A redlockctrl manager exits before its loss counter is scraped. So this rule finds an instance that comes back without
+      # its epoch, and excludes terms that the next leader reports as released.
       - alert: LeadershipLost
         expr: |-
           max by (cluster, namespace, name) (min_over_time((redlock_leader_election_epoch > 0)[15m:15s]) != redlock_leader_election_epoch)
@@ -76,7 +76,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.name }}: more than five changes of leader in 15 minutes"
+          summary: "{{ $labels.name }}: more than five leader changes in 15 minutes"
       - alert: SlowRenewals
         expr: |-
           histogram_quantile(0.99, sum by (cluster, namespace, name, le) (rate(redlock_leader_election_renewal_duration_seconds_bucket[15m]))) > 0.25
@@ -84,9 +84,9 @@ groups:
         labels:
           severity: warning
         annotations: # half of OperationTimeout
-          summary: "{{ $labels.name }}: Redis answers slowly"
+          summary: "{{ $labels.name }}: Redis is slow"
 
-  # The label name is there with redlockprom.Config.Name only.
+  # The label name requires redlockprom.Config.Name.
   - name: leases
     rules:
       - alert: LeasesLost
@@ -94,14 +94,14 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.name }} leases were lost while they were held: {{ $labels.reason }}"
+          summary: "{{ $labels.name }} leases were lost while held: {{ $labels.reason }}"
       - alert: LeaseRenewalsMissed
         expr: sum by (cluster, namespace, name) (increase(redlock_lease_renewals_missed_total[2m])) > 0
-        for: 5m # a failover of Redis is over by then
+        for: 5m # longer than a Redis failover
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.name }} leases: too few nodes answer renewals"
+          summary: "{{ $labels.name }} leases: too few nodes respond to renewals"
       - alert: LeasesCannotBeAcquired
         expr: |-
           sum by (cluster, namespace, name) (increase(redlock_lease_acquire_duration_seconds_count{result="failed"}[2m])) > 0
@@ -110,7 +110,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.name }} leases: too few nodes answer acquisitions"
+          summary: "{{ $labels.name }} leases: too few nodes respond to acquisitions"
       - alert: SlowLeaseRenewals
         expr: |-
           histogram_quantile(0.99, sum by (cluster, namespace, name, le) (rate(redlock_lease_renewal_duration_seconds_bucket[15m]))) > 0.25
@@ -118,13 +118,13 @@ groups:
         labels:
           severity: warning
         annotations: # half of OperationTimeout
-          summary: "{{ $labels.name }} leases: Redis answers slowly"
+          summary: "{{ $labels.name }} leases: Redis is slow"
       - alert: LeaseEventsDropped
         expr: sum by (cluster, namespace) (increase(redlock_lease_events_dropped_total[15m])) > 0
         labels:
           severity: warning
         annotations:
-          summary: "the metrics of leases are incomplete: an Observer was too slow"
+          summary: "lease metrics are incomplete: an Observer was too slow"
 
   - name: shards
     rules:
@@ -134,7 +134,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.name }}: nobody leads some shards"
+          summary: "{{ $labels.name }}: some shards have no leader"
 
   - name: cron
     rules:
@@ -157,7 +157,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.name }}: a run has failed"
+          summary: "{{ $labels.name }}: a run failed"
       - alert: CronJobBlocked
         expr: min by (cluster, namespace, name) (redlock_cron_blocked) > 0
         for: 2m

@@ -61,19 +61,19 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: { name: ns/none, severity: critical }
-            exp_annotations: { summary: "ns/none: its candidates run, and none of them leads" }
+            exp_annotations: { summary: "ns/none: candidates are running, but there is no leader" }
       - alertname: TwoLead
         eval_time: 45s
       - alertname: TwoLead
         eval_time: 10m
         exp_alerts:
           - exp_labels: { name: ns/two, severity: critical }
-            exp_annotations: { summary: "ns/two: do all candidates use the same Redis?" }
+            exp_annotations: { summary: "ns/two: more than one leader; do all candidates use the same Redis?" }
       - alertname: LeaseNotRenewed
         eval_time: 10m
         exp_alerts:
           - exp_labels: { name: ns/two, severity: warning }
-            exp_annotations: { summary: "ns/two: a renewal in Redis took long or failed; without OrLease, a leader stops at its RenewDeadline" }
+            exp_annotations: { summary: "ns/two: a Redis renewal was slow or failed; without OrLease, a leader stops at its RenewDeadline" }
       - alertname: LeadershipLost
         eval_time: 15m
         exp_alerts:
@@ -83,12 +83,12 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: { name: ns/two, severity: warning }
-            exp_annotations: { summary: "ns/two: more than five changes of leader in 15 minutes" }
+            exp_annotations: { summary: "ns/two: more than five leader changes in 15 minutes" }
       - alertname: SlowRenewals
         eval_time: 15m
         exp_alerts:
           - exp_labels: { name: ns/two, severity: warning }
-            exp_annotations: { summary: "ns/two: Redis answers slowly" }
+            exp_annotations: { summary: "ns/two: Redis is slow" }
 
   - name: managers whose process exits when its term ends
     interval: 15s
@@ -177,31 +177,31 @@ tests:
         eval_time: 15m
         exp_alerts:
           - exp_labels: { name: orders, reason: unreachable, severity: warning }
-            exp_annotations: { summary: "orders leases were lost while they were held: unreachable" }
+            exp_annotations: { summary: "orders leases were lost while held: unreachable" }
       - alertname: LeaseRenewalsMissed
         eval_time: 15m
         exp_alerts:
           - exp_labels: { severity: warning }
-            exp_annotations: { summary: " leases: too few nodes answer renewals" }
+            exp_annotations: { summary: " leases: too few nodes respond to renewals" }
       - alertname: LeasesCannotBeAcquired
         eval_time: 15m
         exp_alerts:
           - exp_labels: { name: orders, severity: critical }
-            exp_annotations: { summary: "orders leases: too few nodes answer acquisitions" }
+            exp_annotations: { summary: "orders leases: too few nodes respond to acquisitions" }
       - alertname: SlowLeaseRenewals
         eval_time: 15m
         exp_alerts:
           - exp_labels: { name: orders, severity: warning }
-            exp_annotations: { summary: "orders leases: Redis answers slowly" }
+            exp_annotations: { summary: "orders leases: Redis is slow" }
       - alertname: LeaseEventsDropped
         eval_time: 5m
       - alertname: LeaseEventsDropped
         eval_time: 15m
         exp_alerts:
           - exp_labels: { severity: warning }
-            exp_annotations: { summary: "the metrics of leases are incomplete: an Observer was too slow" }
+            exp_annotations: { summary: "lease metrics are incomplete: an Observer was too slow" }
 
-  - name: nobody leads some shards
+  - name: some shards have no leader
     interval: 15s
     input_series:
       - series: redlock_shards_unled{name="ns/a",instance="1"}
@@ -212,7 +212,7 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: { name: ns/a, severity: critical }
-            exp_annotations: { summary: "ns/a: nobody leads some shards" }
+            exp_annotations: { summary: "ns/a: some shards have no leader" }
 
   - name: a tick did not run
     interval: 15s
@@ -227,7 +227,7 @@ tests:
           - exp_labels: { name: ns/a, severity: warning }
             exp_annotations: { summary: "ns/a: a tick did not run" }
 
-  - name: a run has failed
+  - name: a run failed
     interval: 15s
     input_series:
       - series: redlock_cron_failed_total{name="ns/a",instance="1"}
@@ -238,7 +238,7 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: { name: ns/a, severity: warning }
-            exp_annotations: { summary: "ns/a: a run has failed" }
+            exp_annotations: { summary: "ns/a: a run failed" }
 
   - name: no replica can run the job
     interval: 15s
@@ -317,5 +317,5 @@ tests:
         eval_time: 9m
         exp_alerts:
           - exp_labels: { name: ns/a, store: redis, severity: warning }
-            exp_annotations: { summary: "ns/a: its leader has lost the store redis, and leads on the other alone" }
+            exp_annotations: { summary: "ns/a: the leader cannot use Redis, and depends on its Lease" }
       - { alertname: LeaderOnOneStore, eval_time: 12m }

@@ -64,6 +64,11 @@ type panel struct {
 	Type, Title, Description string
 	GridPos                  struct{ X, Y, W, H int }
 	Targets                  []struct{ RefID, Expr, LegendFormat string }
+	FieldConfig              struct {
+		Defaults struct {
+			Color struct{ Mode string }
+		}
+	}
 }
 
 func readDashboard(t *testing.T) (d dashboard) {
