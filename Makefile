@@ -54,7 +54,7 @@ test: redis-server c-compiler ## the quick tests of every product package, with 
 	@set -e; for module in $(filter integrations/%,$(NESTED)); do $(GO) -C $$module test $(USUAL) $(RACE) $(TESTFLAGS) ./...; done
 
 .PHONY: test-long
-test-long: redis-server prometheus sqlite3 interpreters tini ## the tests with the build tag long, which need other programs or much time, and the suites in test/
+test-long: redis-server prometheus sqlite3 interpreters tini systemd-analyze ## the tests with the build tag long, which need other programs or much time, and the suites in test/
 	@GO="$(GO)" hack/test-long.sh $(USUAL) $(TESTFLAGS)
 	$(GO) test -tags long $(USUAL) -p 2 $(TESTFLAGS) $(SUITES)
 	$(GO) -C examples/cron test $(USUAL) $(TESTFLAGS) ./...
@@ -101,6 +101,10 @@ sqlite3: ## the same for sqlite3, which examples/run uses
 tini: ## the same on Linux for tini, the control in the tests of redlock run
 	@[ "$$(uname)" != Linux ] || hack/ensure.sh tini tini
 
+.PHONY: systemd-analyze
+systemd-analyze: ## the same on Linux for systemd-analyze, which checks the unit in docs/command.md
+	@[ "$$(uname)" != Linux ] || hack/ensure.sh systemd-analyze systemd
+
 .PHONY: haproxy
 haproxy: ## the same for HAProxy, which the failovers use
 	@hack/ensure.sh haproxy haproxy
@@ -110,7 +114,7 @@ c-compiler: ## the same for a C compiler, which the race detector needs, except 
 	@[ "$$($(GO) env GOOS)" = darwin ] || hack/ensure.sh $(firstword $(shell $(GO) env CC)) gcc libc6-dev
 
 .PHONY: cover
-cover: redis-server prometheus sqlite3 interpreters tini ## statement coverage of all tests together; leaves cover.out
+cover: redis-server prometheus sqlite3 interpreters tini systemd-analyze ## statement coverage of all tests together; leaves cover.out
 	$(GO) test -tags long -timeout 9m -p 2 -coverpkg=./... -coverprofile=cover.out ./...
 	@$(GO) tool cover -func=cover.out | tail -n 1
 	@echo "line by line: go tool cover -html=cover.out"
@@ -157,7 +161,7 @@ test-servers: redis-server c-compiler ## leases and elections on Redis 8.8, Valk
 	@GO="$(GO)" hack/test-servers.sh $(TESTFLAGS)
 
 .PHONY: test-container
-test-container: redis-server tini ## the command as the first process of a PID namespace; Linux, as root or with the right to make a user namespace
+test-container: redis-server tini ## the command as the first process of a PID namespace; Linux, as root or with permission to create a user namespace
 	$(GO) test -tags container -vet=off ./cmd/redlock -count=1 -timeout 15m -run '^TestContainer' $(TESTFLAGS)
 
 .PHONY: test-ui
@@ -173,7 +177,7 @@ test-envtest: redis-server c-compiler ## managers, Leases, fencing and the cron 
 	@GO="$(GO)" hack/test-envtest.sh $(TESTFLAGS)
 
 .PHONY: test-baddays
-test-baddays: redis-server ## short bad days with that kube-apiserver; fails when one costs more than with a Lease
+test-baddays: redis-server ## short failure scenarios with that kube-apiserver; fails when one costs more than with a Lease
 	@GO="$(GO)" SUITE=baddays hack/test-envtest.sh $(TESTFLAGS)
 
 .PHONY: test-kind
