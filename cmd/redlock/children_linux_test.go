@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
@@ -71,7 +72,7 @@ func TestRunThatReachesItsTimeLimitFailsAndIsNotRepeated(t *testing.T) {
 			first.await("its run", func() bool { return first.ended() || isLed(t, job, addr) })
 			second := run("echo repeated")
 			const failure = "the command ran longer than --time-limit 1s, and was ended\n"
-			if code := first.code(); code != exitTimeLimit || !strings.HasSuffix(first.stderr.String(), "redlock: "+failure) {
+			if code := first.code(); code != exit.TimeLimit || !strings.HasSuffix(first.stderr.String(), "redlock: "+failure) {
 				t.Errorf("exit code %d, stderr %q", code, first.stderr.String())
 			}
 			if code := second.code(); code != 0 || second.stdout.String() != "" {

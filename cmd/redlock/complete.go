@@ -2,15 +2,13 @@ package main
 
 import (
 	"context"
-	"maps"
-	"slices"
-	"sync"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
-	"github.com/ndyakov/go-redlock/redlock"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/status"
 )
 
 // completeName returns all names of the namespace, to complete NAME in the shell.
@@ -40,31 +38,24 @@ func (g *globals) complete(cmd *cobra.Command, args []string, wanted scan.Kind) 
 	for _, n := range c.Nodes {
 		_ = scan.Find(ctx, n.Client, g.namespace, add) // After an error, some names are better than none.
 	}
-	return namesOf(ctx, c.Manager, found, wanted), cobra.ShellCompDirectiveNoFileComp
-}
-
-// namesOf returns the sorted names that are of a wanted kind.
-func namesOf(ctx context.Context, m *redlock.Manager, found map[scan.Name]scan.Kind, wanted scan.Kind) []string {
-	all := slices.Collect(maps.Keys(found))
-	names := make([]string, len(all))
-	var group sync.WaitGroup
-	for first := range min(maxReads, len(all)) {
-		group.Go(func() {
-			for i := first; i < len(all); i += maxReads {
-				if n := all[i]; confirm(ctx, m, n, found[n])&wanted != 0 {
-					names[i] = n.Name
-				}
-			}
-		})
-	}
-	group.Wait()
-	slices.Sort(names)
-	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
+	return status.NamesOf(ctx, c.Manager, found, wanted), cobra.ShellCompDirectiveNoFileComp
 }
 
 // completeFlag sets the values with which the shell completes a flag.
 func completeFlag(cmd *cobra.Command, flag string, values ...string) {
 	if err := cmd.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)); err != nil {
 		panic(err) // The flag does not exist.
+	}
+}
+
+// dropCompletionErrors changes cobra's hidden command for completion. Its errors quote all arguments, and go straight to os.Stderr,
+// which the shell discards anyway.
+func dropCompletionErrors(cmd *cobra.Command) {
+	complete := cmd.Run
+	cmd.Run = func(cmd *cobra.Command, args []string) {
+		stderr := os.Stderr
+		defer func() { os.Stderr = stderr }()
+		os.Stderr = nil // A write to a nil file fails, and prints nothing.
+		complete(cmd, args)
 	}
 }

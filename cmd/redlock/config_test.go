@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 )
 
 func TestAnchorsAndAliasesWork(t *testing.T) {
@@ -42,14 +44,14 @@ func TestBadConfigurationFilesAreRefusedWithTheirCause(t *testing.T) {
 		{"```yaml\nnamespace: prod\n```\n", "line 1 is a Markdown code fence"},
 		{"namespace: prod\r\n~~~\r\n", "line 2 is a Markdown code fence"},
 	} {
-		wantFailure(t, []string{"status", "--config", write(t, c.text)}, exitUsage, c.want)
+		wantFailure(t, []string{"status", "--config", write(t, c.text)}, exit.Usage, c.want)
 	}
 }
 
 func TestOversizedArgumentsAreRefused(t *testing.T) {
 	t.Setenv("REDLOCK_REDIS", "none://")
-	wantFailure(t, []string{"status", strings.Repeat("x", 16385)}, exitUsage, "argument 1 has 16385 bytes")
-	wantFailure(t, append([]string{"ui"}, strings.Fields(strings.Repeat("x ", 10_001))...), exitUsage, "there are 10001 names")
-	wantFailure(t, []string{"doctor", "--samples", "1000001"}, exitUsage, "--samples is 1000001", "at most 1000000")
-	wantFailure(t, []string{"run", "x", "--", "echo", strings.Repeat("x", 16385)}, exitUsage, `"none://"`) // the command may be long
+	wantFailure(t, []string{"status", strings.Repeat("x", 16385)}, exit.Usage, "argument 1 has 16385 bytes")
+	wantFailure(t, append([]string{"ui"}, strings.Fields(strings.Repeat("x ", 10_001))...), exit.Usage, "there are 10001 names")
+	wantFailure(t, []string{"doctor", "--samples", "1000001"}, exit.Usage, "--samples is 1000001", "at most 1000000")
+	wantFailure(t, []string{"run", "x", "--", "echo", strings.Repeat("x", 16385)}, exit.Usage, `"none://"`) // the command may be long
 }

@@ -1,12 +1,13 @@
 package main
 
 import (
-	"context"
 	"fmt"
+	"log/slog"
 
 	"github.com/spf13/cobra"
 
-	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/control"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/output"
 )
 
 const controlHelp = `
@@ -16,7 +17,7 @@ of robfig/cron and of gocron do not obey it, nor do replicas of earlier releases
 needs the rights to the keys {NAMESPACE/NAME}*.`
 
 func newSuspendCommand(g *globals) *cobra.Command {
-	return g.withJob(suspend, &cobra.Command{
+	return g.withJob(control.Suspend, &cobra.Command{
 		Use:   "suspend NAME",
 		Short: "Let a job skip its ticks until it is resumed",
 		Long: `Let a job skip its ticks until redlock resume. They do not count as missed. A run that has
@@ -28,7 +29,7 @@ name, an election, and a job that does not obey.` + controlHelp,
 }
 
 func newResumeCommand(g *globals) *cobra.Command {
-	return g.withJob(resume, &cobra.Command{
+	return g.withJob(control.Resume, &cobra.Command{
 		Use:        "resume NAME",
 		Short:      "End the suspension of a job",
 		SuggestFor: []string{"unsuspend", "unpause"},
@@ -40,7 +41,7 @@ is not suspended.` + controlHelp,
 }
 
 func newTriggerCommand(g *globals) *cobra.Command {
-	return g.withJob(trigger, &cobra.Command{
+	return g.withJob(control.Trigger, &cobra.Command{
 		Use:   "trigger NAME",
 		Short: "Let a job run now, between its ticks",
 		Long: `Let one replica run a job now, or when the run in progress has ended, even if the job is
@@ -52,11 +53,47 @@ for an unknown name, an election, and a job that does not obey.` + controlHelp,
 	})
 }
 
-// request asks something of a job, and says what has happened. The text follows the job's name.
-type request func(context.Context, target) (outcome string, err error)
+func newStopCommand(g *globals) *cobra.Command {
+	return g.withJob(control.Stop, &cobra.Command{
+		Use:   "stop NAME",
+		Short: "End the run of a job that is in progress",
+		Long: `End the run of a job that is in progress, on whichever replica. Its result is "cancelled", and it
+is neither taken over nor retried. A retry or a trigger that waits is withdrawn. Later ticks run
+as usual: redlock suspend skips them.
+
+The run is told by the end of its context, and the command does not wait until it has returned:
+see redlock watch. It is no error if nothing is running. The exit code is 1 for a job or a run
+that does not obey.
+
+This is not redlock step-down, which is for an election: there another candidate goes on with
+the work.` + controlHelp,
+		Example: `  redlock stop invoices -n billing`,
+	})
+}
+
+func newForgetCommand(g *globals) *cobra.Command {
+	return g.withJob(control.Forget, &cobra.Command{
+		Use:   "forget NAME",
+		Short: "Delete the last run, the history and the requests of a job",
+		Long: `Delete the last run, the history and the requests of a job, such as one that was removed from its
+program and is overdue ever since. A few small keys stay, so that its fencing tokens and epochs
+keep growing if the name comes back.
+
+A replica or a crontab that still has the job begins it anew, and a suspension has ended then.
+
+This works for every kind of job. The exit code is 1 during a run or a lock delay, and for an
+election or an unknown name. The Redis user needs the same rights as a job in Go.`,
+		Example: `  redlock forget invoices -n billing`,
+		PreRun: func(cmd *cobra.Command, _ []string) {
+			if !cmd.Flags().Changed("log-level") { // Taking the lease logs advice that is meant for candidates.
+				g.level.Set(slog.LevelError)
+			}
+		},
+	})
+}
 
 // withJob completes a command that sends a request to the job NAME.
-func (g *globals) withJob(send request, cmd *cobra.Command) *cobra.Command {
+func (g *globals) withJob(request control.Request, cmd *cobra.Command) *cobra.Command {
 	cmd.Args, cmd.ValidArgsFunction = cobra.ExactArgs(1), g.completeJob
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, n, err := g.openFor(cmd.Context(), args[0])
@@ -64,72 +101,12 @@ func (g *globals) withJob(send request, cmd *cobra.Command) *cobra.Command {
 			return err
 		}
 		defer c.Close()
-		t := target{namespace: n.Namespace, name: n.Name, keys: n.Keys(), manager: c.Manager}
-		if err := t.read(cmd.Context()); err != nil {
-			return err
-		}
-		outcome, err := send(cmd.Context(), t)
+		outcome, err := request.Send(cmd.Context(), c.Manager, n)
 		if err != nil {
 			return err
 		}
-		fmt.Fprint(cmd.OutOrStdout(), line(t.name+" "+outcome))
+		fmt.Fprint(cmd.OutOrStdout(), output.Line(n.Name+" "+outcome))
 		return nil
 	}
 	return cmd
-}
-
-func suspend(ctx context.Context, t target) (string, error) {
-	if err := t.checkObeys(ctx); err != nil {
-		return "", err
-	}
-	if err := t.send(ctx, runs.Suspend); err != nil {
-		return "", fmt.Errorf("cannot suspend %s: %w", t.name, err)
-	}
-	switch {
-	case t.control.Suspension.IsOn:
-		return "is suspended already", nil
-	case t.last.Suspend:
-		return "is suspended already by its program, and now also until redlock resume", nil
-	case t.isRunning():
-		return "is suspended; the run on " + t.last.Identity + " ends normally", nil
-	default:
-		return "is suspended", nil
-	}
-}
-
-func resume(ctx context.Context, t target) (string, error) {
-	wasSuspended := t.control.Suspension.IsOn
-	if !wasSuspended { // A suspension can always be ended, even if Redis has lost the last run.
-		if err := t.checkIsJob(ctx); err != nil {
-			return "", err
-		}
-	}
-	if err := t.send(ctx, runs.Resume); err != nil {
-		return "", fmt.Errorf("cannot resume %s: %w", t.name, err)
-	}
-	switch {
-	case t.last.Suspend:
-		return "stays suspended, because its program sets Job.Suspend: change it there", nil
-	case wasSuspended:
-		return "is resumed, and goes on with its next tick", nil
-	default:
-		return "is not suspended", nil
-	}
-}
-
-func trigger(ctx context.Context, t target) (string, error) {
-	if err := t.checkObeys(ctx); err != nil {
-		return "", err
-	}
-	if err := t.send(ctx, runs.Trigger); err != nil {
-		return "", fmt.Errorf("cannot trigger %s: %w", t.name, err)
-	}
-	switch {
-	case t.last.Awaits(t.control):
-		return "is triggered already; both triggers give one run", nil
-	case t.isRunning():
-		return "is triggered, and waits for the run in progress on " + t.last.Identity, nil
-	default:
-		return "is triggered", nil
-	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
@@ -70,14 +71,14 @@ func TestRequestsThatNobodyWouldObeyAreRefused(t *testing.T) {
 	must.Succeed(t, j.server.Client().Set(t.Context(), "{/crontab}:last-run", `{"outcome":"succeeded","exitCode":0}`, 0).Err())
 	redis := "--redis=" + j.server.Addr()
 	for _, command := range []string{"suspend", "trigger", "resume", "stop", "forget"} {
-		wantFailure(t, []string{command, "typo", redis}, exitFailure, `no job "typo" is known`, "redlock status -A")
-		wantFailure(t, []string{command, "led", redis}, exitFailure, "led is an election", "step-down")
-		wantFailure(t, []string{command, "vacant", redis}, exitFailure, "vacant is an election")
-		wantFailure(t, []string{command, "a{b", redis}, exitUsage, `Name is "a{b"`)
+		wantFailure(t, []string{command, "typo", redis}, exit.Failure, `no job "typo" is known`, "redlock status -A")
+		wantFailure(t, []string{command, "led", redis}, exit.Failure, "led is an election", "step-down")
+		wantFailure(t, []string{command, "vacant", redis}, exit.Failure, "vacant is an election")
+		wantFailure(t, []string{command, "a{b", redis}, exit.Usage, `Name is "a{b"`)
 	}
 	for _, command := range []string{"suspend", "trigger", "stop"} {
-		wantFailure(t, j.args(command), exitFailure, "robfig/cron", "move it to package cronjob")
-		wantFailure(t, []string{command, "crontab", redis}, exitFailure, "run --once", "change its crontab")
+		wantFailure(t, j.args(command), exit.Failure, "robfig/cron", "move it to package cronjob")
+		wantFailure(t, []string{command, "crontab", redis}, exit.Failure, "run --once", "change its crontab")
 	}
 	j.want("resume", `^job is not suspended\n$`)
 	if keys := j.server.Client().Keys(t.Context(), "*control*").Val(); len(keys) > 0 {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/kubelet"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
@@ -30,7 +31,7 @@ func TestRunEndsTheTermOfItsContainersLastStartOnlyWithTheFlag(t *testing.T) { /
 	candidate.MountInfo = func(*redlock.Manager) string { return kubelet.MountInfo(1, 2) }
 
 	redis := "--redis=" + server.Addr()
-	wantFailure(t, []string{"run", "importer", redis, "--no-wait", "--", "true"}, exitNotAcquired)
+	wantFailure(t, []string{"run", "importer", redis, "--no-wait", "--", "true"}, exit.NotAcquired)
 	succeed(t, "run", "importer", redis, "--no-wait", "--proof-of-death", "--", "true")
 	if terms := succeed(t, "history", "importer", redis); !strings.Contains(terms, " crashed") {
 		t.Error(terms)

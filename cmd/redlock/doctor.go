@@ -11,13 +11,19 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/doctor"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/interrupt"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/orlease"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/output"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/status"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
+const maxSamples = 1_000_000
+
 func newDoctorCommand(g *globals) *cobra.Command {
-	var o output
+	var o output.Format
 	var options doctor.Options
 	cmd := &cobra.Command{
 		Use:   "doctor [NAME]",
@@ -59,15 +65,15 @@ For OrLease it has "orLease", and "carriesLeader" if that is true.`,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: g.completeName,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := o.validate(); err != nil {
+			if err := o.Validate(); err != nil {
 				return err
 			}
 			if options.Samples < 1 || options.Samples > maxSamples {
-				return usageError(fmt.Errorf("--samples is %d: it must be at least 1, and at most %d", options.Samples, maxSamples))
+				return exit.UsageError(fmt.Errorf("--samples is %d: it must be at least 1, and at most %d", options.Samples, maxSamples))
 			}
 			if len(args) > 0 {
 				if _, err := candidate.NewKeys(g.namespace, args[0]); err != nil {
-					return usageError(err)
+					return exit.UsageError(err)
 				}
 			}
 			c, err := g.open(cmd.Context())
@@ -85,27 +91,27 @@ For OrLease it has "orLease", and "carriesLeader" if that is true.`,
 				named, options.Keys = &n, &keys
 			}
 			options.OrLease = areAllOrLease(cmd.Context(), c, named)
-			release := catchClosedPipes() // A closed pipe must not end the process before the trial has removed its keys.
+			release := interrupt.CatchClosedPipes() // A closed pipe must not end the process before the trial has removed its keys.
 			report := doctor.Examine(cmd.Context(), c, options)
 			release()
 			if err := cmd.Context().Err(); err != nil {
 				return err
 			}
-			err = o.write(cmd.OutOrStdout(), report, func(w io.Writer, _ bool) { writeReport(w, report) })
+			err = o.Write(cmd.OutOrStdout(), report, func(w io.Writer, _ bool) { writeReport(w, report) })
 			if err == nil && len(report.Findings) > 0 {
-				err = exitStatus(exitFailure)
+				err = exit.Status(exit.Failure)
 			}
 			return err
 		},
 	}
-	o.addTo(cmd)
+	addOutputFlag(cmd, &o)
 	cmd.Flags().IntVar(&options.Samples, "samples", 100, "number of latency measurements for each node")
 	return cmd
 }
 
 // areAllOrLease reports whether a Kubernetes Lease decides the named election, or without a name every election in this Redis.
 func areAllOrLease(ctx context.Context, c *conn.Connection, named *scan.Name) bool {
-	ctx, cancel := context.WithTimeout(ctx, maxScanTime)
+	ctx, cancel := context.WithTimeout(ctx, status.MaxScanTime)
 	defer cancel()
 	if named != nil {
 		return orlease.Read(ctx, c.Manager, *named).Decides()
@@ -122,7 +128,7 @@ func areAllOrLease(ctx context.Context, c *conn.Connection, named *scan.Name) bo
 func writeReport(w io.Writer, r doctor.Report) {
 	fmt.Fprintln(w, "SERVER\tMEDIAN\tP99\tSLOWEST\tCLOCK")
 	for _, s := range r.Servers {
-		fmt.Fprint(w, line(s.Name, s.Median, s.P99, s.Slowest, s.Clock))
+		fmt.Fprint(w, output.Line(s.Name, s.Median, s.P99, s.Slowest, s.Clock))
 	}
 	fmt.Fprintln(w)
 	switch {
@@ -156,6 +162,6 @@ func writeSetup(w io.Writer, s doctor.Setup) {
 
 func writeList(w io.Writer, texts []string) {
 	for _, text := range texts {
-		fmt.Fprint(w, line("- "+strings.Join(strings.Fields(text), " ")))
+		fmt.Fprint(w, output.Line("- "+strings.Join(strings.Fields(text), " ")))
 	}
 }

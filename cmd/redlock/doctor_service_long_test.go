@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
@@ -23,17 +24,17 @@ func TestDoctorOffersOnlyWhatTheServerHas(t *testing.T) {
 	at := func(traits redistest.Traits) []string {
 		return []string{"--redis", "redis-cluster://" + redistest.NewService(t, cluster, traits).Addr(), "--volatile"}
 	}
-	wantNone(t, examine(t, at(withTwoReplicas(redistest.Traits{})), exitFailure, "\n  --volatile --replica-acks=1\n"), "Left to chance", "shards")
+	wantNone(t, examine(t, at(withTwoReplicas(redistest.Traits{})), exit.Failure, "\n  --volatile --replica-acks=1\n"), "Left to chance", "shards")
 
 	withoutWait := redistest.Traits{Missing: []string{"WAIT"}}
 	wantNone(t, examine(t, at(withoutWait), 0, "has no WAIT"), "--replica-acks")
-	wantNone(t, examine(t, append(at(withoutWait), "--replica-acks=1"), exitFailure, "refuses WAIT"), "+wait")
+	wantNone(t, examine(t, append(at(withoutWait), "--replica-acks=1"), exit.Failure, "refuses WAIT"), "+wait")
 
 	wantNone(t, examine(t, at(redistest.Traits{Missing: []string{"INFO"}}), 0, "has no INFO", "cannot tell which server answers"), "+info")
 	wantNone(t, examine(t, at(redistest.Traits{NotInScripts: []string{"TIME"}}), 0, "shards do not work"), "+time")
 
 	must.Succeed(t, cluster.Client().ACLSetUser(t.Context(), "default", "-wait").Err())
-	examine(t, at(withTwoReplicas(redistest.Traits{})), exitFailure, "\n  --volatile\n", "+wait for the Redis user")
+	examine(t, at(withTwoReplicas(redistest.Traits{})), exit.Failure, "\n  --volatile\n", "+wait for the Redis user")
 }
 
 func TestDoctorOffersNoAddressTTLForSentinel(t *testing.T) {

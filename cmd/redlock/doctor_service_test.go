@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
@@ -31,7 +32,7 @@ func wantNone(t *testing.T, out string, texts ...string) {
 func followAdvice(t *testing.T, args []string, wantFlags string, more ...string) {
 	t.Helper()
 	var report struct{ Setup struct{ Flags string } }
-	must.Succeed(t, json.Unmarshal([]byte(examine(t, append(append(args, more...), "-o", "json"), exitFailure)), &report))
+	must.Succeed(t, json.Unmarshal([]byte(examine(t, append(append(args, more...), "-o", "json"), exit.Failure)), &report))
 	if report.Setup.Flags != wantFlags {
 		t.Fatalf("the line is %q, want %q", report.Setup.Flags, wantFlags)
 	}
@@ -40,11 +41,11 @@ func followAdvice(t *testing.T, args []string, wantFlags string, more ...string)
 
 func TestDoctorGivesALineThatWorksForAClusterBehindOneAddress(t *testing.T) {
 	address := redistest.NewService(t, redistest.StartClusterOfOne(t), withTwoReplicas(redistest.Serverless)).Addr()
-	out := examine(t, []string{"--redis", address, "--volatile"}, exitFailure,
+	out := examine(t, []string{"--redis", address, "--volatile"}, exit.Failure,
 		"give its address as redis-cluster://"+address, "Left to chance", "has no WAIT", "cannot tell this server from its replica", "has no CONFIG GET")
 	wantNone(t, out, "NewClusterClient", "--address-ttl", "--replica-acks", "+config|get", "+info", "safe")
 
-	examine(t, []string{"--redis", address, "--address-ttl=30s"}, exitFailure, "leave out --address-ttl")
+	examine(t, []string{"--redis", address, "--address-ttl=30s"}, exit.Failure, "leave out --address-ttl")
 	followAdvice(t, []string{"--redis", address}, "--redis=redis-cluster://"+address+" --volatile")
 }
 
@@ -53,7 +54,7 @@ func TestDoctorTakesEitherID(t *testing.T) {
 	for _, traits := range []redistest.Traits{redistest.Dragonfly, redistest.Garnet} {
 		first, second := redistest.NewService(t, s, traits).Addr(), redistest.NewService(t, s, traits).Addr()
 		wantNone(t, examine(t, []string{"--redis", first, "--volatile"}, 0), "cannot tell")
-		examine(t, []string{"--redis", first, "--redis", second, "--redis", s.Addr(), "--volatile"}, exitFailure, "same server as node 0")
+		examine(t, []string{"--redis", first, "--redis", second, "--redis", s.Addr(), "--volatile"}, exit.Failure, "same server as node 0")
 	}
 }
 
@@ -70,5 +71,5 @@ func TestDoctorDoesNotTakeAWrongPasswordForAMissingCommand(t *testing.T) {
 	for _, s := range redistest.StartN(t, 2) {
 		args = append(args, "--redis", s.Addr())
 	}
-	wantNone(t, examine(t, args, exitFailure, "NOAUTH"), "has no INFO", "has no CONFIG", "cannot tell")
+	wantNone(t, examine(t, args, exit.Failure, "NOAUTH"), "has no INFO", "has no CONFIG", "cannot tell")
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
@@ -31,7 +32,7 @@ func TestDoctorSaysWhatToDo(t *testing.T) {
 	must.Succeed(t, s.Client().Do(t.Context(), "ACL", "SETUSER", "ann", "on", ">tulip", "resetchannels", "+@all", "-incr", "%R~{/job}:*", "&{/job}:*").Err())
 	t.Setenv("REDLOCK_PASSWORD", "tulip")
 	code, stdout, stderr := runLine(t, "doctor", "job", "--redis", s.Addr(), "--user", "ann", "--timeout", "1ns", "-o", "json")
-	if code != exitFailure || stderr != "" {
+	if code != exit.Failure || stderr != "" {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 	var report struct {
@@ -74,7 +75,7 @@ func TestDoctorSaysWhatItCouldNotCheck(t *testing.T) {
 func TestDoctorNamesTheFlagThatClosesARisk(t *testing.T) {
 	s := redistest.Start(t, redistest.WithArgs("--save", "3600 1"))
 	args := []string{"doctor", "--redis", s.Addr(), "--timeout", "1m", "--samples", "1"}
-	if code, out, _ := runLine(t, args...); code != exitFailure || !strings.Contains(out, "epochs can repeat") || !strings.Contains(out, "--volatile") {
+	if code, out, _ := runLine(t, args...); code != exit.Failure || !strings.Contains(out, "epochs can repeat") || !strings.Contains(out, "--volatile") {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 	if out := succeed(t, append(args, "--volatile")...); !strings.Contains(out, "No findings.") {
@@ -93,7 +94,7 @@ func TestDoctorTriesALeaseAndLeavesTheElectionAlone(t *testing.T) {
 	args := []string{"doctor", "job", "--redis", s.Addr(), "--user", "ann", "--volatile", "--timeout", "1m", "--samples", "1"}
 	wantRefusal := func(remedy string) {
 		t.Helper()
-		if code, out, _ := runLine(t, args...); code != exitFailure || !strings.Contains(out, "refuses a lease") || !strings.Contains(out, remedy) {
+		if code, out, _ := runLine(t, args...); code != exit.Failure || !strings.Contains(out, "refuses a lease") || !strings.Contains(out, remedy) {
 			t.Errorf("exit code %d, want %q in\n%s", code, remedy, out)
 		}
 	}
@@ -143,8 +144,8 @@ func TestDoctorLeadsATrialTermAndRemovesItsKeys(t *testing.T) {
 		{"+@all", 0, "No findings."},
 		{"-info", 0, noIdentity},
 		{"-lset", 0, noHistory},
-		{"-incr", exitFailure, "+incr"},
-		{"-del", exitFailure, "+del"},
+		{"-incr", exit.Failure, "+incr"},
+		{"-del", exit.Failure, "+del"},
 	} {
 		must.Succeed(t, s.Client().ACLSetUser(t.Context(), "ann", "reset", "on", ">tulip", "allkeys", "allchannels", "+@all", c.rule).Err())
 		for _, name := range [][]string{nil, {"job"}} {
@@ -190,12 +191,12 @@ func TestDoctorNamesTheRuleThatAUserWithExactKeysLacks(t *testing.T) {
 		examine(t, without(rule), 0, rule)
 	}
 	for _, rule := range []string{"~{/job}:lease", "~{/job}:epoch", "&{/job}:released", "+get", "+set", "+pttl", "+subscribe", "+unsubscribe"} {
-		examine(t, without(rule), exitFailure, rule)
+		examine(t, without(rule), exit.Failure, rule)
 	}
 	if !strings.HasPrefix(s.Description(), "Redis 6.") { // which cannot be asked
 		examine(t, without("+lpush"), 0, "+lpush")
 		for _, rule := range []string{"+del", "+incr", "+pexpire", "+publish"} {
-			examine(t, without(rule), exitFailure, rule)
+			examine(t, without(rule), exit.Failure, rule)
 		}
 	}
 	if !slices.Equal(dump(), before) {
@@ -205,7 +206,7 @@ func TestDoctorNamesTheRuleThatAUserWithExactKeysLacks(t *testing.T) {
 
 func TestDoctorWarnsOfAPolicyThatEvictsLeasesFirst(t *testing.T) {
 	s := redistest.Start(t, redistest.WithArgs("--maxmemory", "100mb", "--maxmemory-policy", "volatile-ttl"))
-	examine(t, []string{"--redis", s.Addr(), "--volatile"}, exitFailure, "evicts them first", "one server", "\n  --volatile\n")
+	examine(t, []string{"--redis", s.Addr(), "--volatile"}, exit.Failure, "evicts them first", "one server", "\n  --volatile\n")
 }
 
 func TestDoctorPrescribesAnAddressTTLForReplicasBehindOneName(t *testing.T) {
@@ -217,7 +218,7 @@ func TestDoctorPrescribesAnAddressTTLForReplicasBehindOneName(t *testing.T) {
 		t.Fatal("the replica has not attached")
 	}
 	address := []string{"--redis", primary.Addr()}
-	examine(t, append(address, "--volatile"), exitFailure, "set --address-ttl", "\n  --address-ttl=30s\n")
+	examine(t, append(address, "--volatile"), exit.Failure, "set --address-ttl", "\n  --address-ttl=30s\n")
 	examine(t, append(address, "--volatile", "--replica-acks=1"), 0, "there is no leader while too few replicas respond")
 
 	t.Setenv("REDLOCK_ADDRESS_TTL", "45s")

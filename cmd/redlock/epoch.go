@@ -14,7 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/locate"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/output"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/wire"
@@ -28,7 +30,7 @@ type nodeCounter struct {
 }
 
 func newEpochCommand(g *globals) *cobra.Command {
-	var o output
+	var o output.Format
 	var floor uint64
 	cmd := &cobra.Command{
 		Use:   "epoch NAME",
@@ -47,11 +49,11 @@ is 69: repeat the command when the node is back. That is always safe.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completeName,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := o.validate(); err != nil {
+			if err := o.Validate(); err != nil {
 				return err
 			}
 			if floor >= math.MaxInt64 {
-				return usageError(fmt.Errorf("--raise is %d: it must be below %d, the highest epoch", floor, int64(math.MaxInt64)))
+				return exit.UsageError(fmt.Errorf("--raise is %d: it must be below %d, the highest epoch", floor, int64(math.MaxInt64)))
 			}
 			c, n, err := g.openFor(cmd.Context(), args[0])
 			if err != nil {
@@ -62,10 +64,10 @@ is 69: repeat the command when the node is back. That is always safe.`,
 				g.warnOfLostNamespace(cmd.Context(), c, n)
 			}
 			counters, err := g.raiseCounters(cmd.Context(), c.Nodes, n.Keys(), floor)
-			return errors.Join(err, o.write(cmd.OutOrStdout(), counters, func(w io.Writer, _ bool) { writeCounters(w, counters) }))
+			return errors.Join(err, o.Write(cmd.OutOrStdout(), counters, func(w io.Writer, _ bool) { writeCounters(w, counters) }))
 		},
 	}
-	o.addTo(cmd)
+	addOutputFlag(cmd, &o)
 	cmd.Flags().Uint64Var(&floor, "raise", 0, "raise the counter to this `number` where it is lower")
 	return cmd
 }
@@ -76,7 +78,7 @@ func (g *globals) warnOfLostNamespace(ctx context.Context, c *conn.Connection, n
 		return
 	}
 	if epoch, err := n.Keys().LastEpoch(ctx, c.Manager); err == nil && epoch == 0 {
-		g.warn(fmt.Sprintf("Redis does not know %q, so all of it counts as the name: if it begins with a namespace, repeat this with -n", n.Name))
+		output.Warn(g.log, fmt.Sprintf("Redis does not know %q, so all of it counts as the name: if it begins with a namespace, repeat this with -n", n.Name))
 	}
 }
 
@@ -104,7 +106,7 @@ func (g *globals) raiseCounters(ctx context.Context, nodes []conn.Node, keys can
 	group.Wait()
 	err := errors.Join(errs...)
 	if key := cmp.Or(forbidden...); key != "" && err == nil {
-		g.warn(fmt.Sprintf("the Redis user may not raise %s; jobs in Go count in %s, all others in %s", key, keys.Fence, keys.Epoch))
+		output.Warn(g.log, fmt.Sprintf("the Redis user may not raise %s; jobs in Go count in %s, all others in %s", key, keys.Fence, keys.Epoch))
 	}
 	return counters, err
 }
@@ -113,9 +115,9 @@ func raiseCounter(ctx context.Context, n conn.Node, key string, floor uint64) (u
 	epoch, err := n.Client.Eval(ctx, wire.RaiseCounter.Text, []string{key}, floor).Uint64()
 	switch {
 	case redis.HasErrorPrefix(err, wire.BadCounter), errors.Is(err, strconv.ErrRange), epoch > math.MaxInt64:
-		return 0, exitError{fmt.Errorf("%s is not a counter: use another name, or delete the key and use --raise", key), exitNoElection}
+		return 0, exit.WithCode(exit.NoElection, fmt.Errorf("%s is not a counter: use another name, or delete the key and use --raise", key))
 	case err != nil && !errors.As(err, new(redis.Error)):
-		return 0, exitError{err, exitUnreachable}
+		return 0, exit.WithCode(exit.Unreachable, err)
 	default:
 		return epoch, err
 	}
@@ -125,9 +127,9 @@ func writeCounters(w io.Writer, counters []nodeCounter) {
 	fmt.Fprintln(w, "NODE\tEPOCH")
 	for _, c := range counters {
 		if c.Epoch == nil {
-			fmt.Fprint(w, line(c.Node, "unknown"))
+			fmt.Fprint(w, output.Line(c.Node, "unknown"))
 		} else {
-			fmt.Fprint(w, line(c.Node, *c.Epoch))
+			fmt.Fprint(w, output.Line(c.Node, *c.Epoch))
 		}
 	}
 }

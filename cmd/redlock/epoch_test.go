@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
@@ -26,8 +27,8 @@ func TestEpochRaisesEveryNodeAndLowersNone(t *testing.T) {
 		}
 	}
 
-	wantFailure(t, append(args, "--raise", "-1"), exitUsage, "--raise")
-	wantFailure(t, append(args, "--raise", "9223372036854775807"), exitUsage, "--raise is 9223372036854775807")
+	wantFailure(t, append(args, "--raise", "-1"), exit.Usage, "--raise")
+	wantFailure(t, append(args, "--raise", "9223372036854775807"), exit.Usage, "--raise is 9223372036854775807")
 	wantFirstNodeFails := func(want int) {
 		t.Helper()
 		code, stdout, stderr := runLine(t, append(args, "--raise", floor)...)
@@ -36,7 +37,7 @@ func TestEpochRaisesEveryNodeAndLowersNone(t *testing.T) {
 		}
 	}
 	must.Succeed(t, servers[0].Client().Set(ctx, key, "tulip", 0).Err())
-	wantFirstNodeFails(exitNoElection)
+	wantFirstNodeFails(exit.NoElection)
 	servers[0].Kill()
-	wantFirstNodeFails(exitUnreachable)
+	wantFirstNodeFails(exit.Unreachable)
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
@@ -81,7 +82,7 @@ func (j *goJob) wantGone() {
 		j.t.Errorf("the page shows %q", rows)
 	}
 	for _, command := range []string{"forget", "stop", "suspend"} {
-		wantFailure(j.t, j.args(command), exitFailure, `no job "job" is known`)
+		wantFailure(j.t, j.args(command), exit.Failure, `no job "job" is known`)
 	}
 }
 
@@ -151,7 +152,7 @@ func TestElectionUnderTheNameOfAForgottenJobIsShown(t *testing.T) {
 	runCandidate(t, j.server.Addr(), "", "job", "somebody")()
 	j.want("status", `^NAME .*\njob +- +[1-9]\d* +- `)
 	j.want("history", `^EPOCH +LEADER .*\n\d+ +somebody .* released\n$`)
-	wantFailure(t, j.args("forget"), exitFailure, "job is an election")
+	wantFailure(t, j.args("forget"), exit.Failure, "job is an election")
 	if rows := j.onPage(); !slices.Equal(rows, []string{"job is a job: false"}) {
 		t.Errorf("the page shows %q", rows)
 	}
@@ -171,9 +172,9 @@ func TestForgetWorksForAJobOfAModule(t *testing.T) {
 	t.Parallel()
 	j := newGoJob(t)
 	turn := j.enterAsModule()
-	wantFailure(t, j.args("forget"), exitFailure, "it is running on ", ": wait until that run has ended\n")
+	wantFailure(t, j.args("forget"), exit.Failure, "it is running on ", ": wait until that run has ended\n")
 	must.Succeed(t, turn.Finish(t.Context(), nil))
-	wantFailure(t, j.args("forget"), exitFailure, "still holds its lease: try again shortly") // for MinHold
+	wantFailure(t, j.args("forget"), exit.Failure, "still holds its lease: try again shortly") // for MinHold
 
 	j = newGoJob(t)
 	gate, err := runs.NewGate(runs.Settings{Manager: j.manager}, time.Nanosecond)
@@ -191,7 +192,7 @@ func TestForgetWaitsForARunAndThenAReplicaBeginsAnew(t *testing.T) {
 	j.schedule(cronjob.Job{Schedule: hourly})
 	j.want("trigger", `^job is triggered\n$`)
 	j.awaitRun()
-	wantFailure(t, j.args("forget"), exitFailure, "it is running on web-1: use redlock stop, or wait")
+	wantFailure(t, j.args("forget"), exit.Failure, "it is running on web-1: use redlock stop, or wait")
 	j.results <- nil
 	j.await("history", `succeeded`)
 	j.want("forget", forgotten)
@@ -204,8 +205,8 @@ func TestRunOfACommandIsNeitherStoppedNorForgotten(t *testing.T) {
 	j := newGoJob(t)
 	j.schedule(cronjob.Job{Schedule: hourly})
 	start(t, "", append(j.args("run", "--once", "--identity=db-1"), "--", "sh", "-c", "echo ready; exec sleep 60")...).awaitOutput("ready")
-	wantFailure(t, j.args("stop"), exitFailure, "the run of job on db-1 goes on, because redlock run --once", "redlock step-down")
-	wantFailure(t, j.args("forget"), exitFailure, "it is running on db-1: wait", "redlock step-down")
+	wantFailure(t, j.args("stop"), exit.Failure, "the run of job on db-1 goes on, because redlock run --once", "redlock step-down")
+	wantFailure(t, j.args("forget"), exit.Failure, "it is running on db-1: wait", "redlock step-down")
 	j.want("step-down", `^db-1 has stepped down`)
 }
 
@@ -228,7 +229,7 @@ func TestNewJobIsKnownDuringALockDelay(t *testing.T) {
 	j.want("suspend", `^job is suspended\n$`)
 	j.want("trigger", `^job is triggered\n$`)
 	j.want("status", jobsHeader+`job +suspended, triggered `)
-	wantFailure(t, j.args("forget"), exitFailure, "a lock delay", "try again shortly")
+	wantFailure(t, j.args("forget"), exit.Failure, "a lock delay", "try again shortly")
 	if j.server.Client().Exists(t.Context(), "{/job}:last-run").Val() != 0 {
 		t.Error("the lock delay has ended before the test")
 	}

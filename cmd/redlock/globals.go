@@ -7,15 +7,18 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"time"
 
 	"github.com/go-logr/logr"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/interrupt"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/locate"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/output"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/settings"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
@@ -28,12 +31,12 @@ type globals struct {
 	logLevel  string
 	logFormat string
 
-	stderr   *watchedPipe // stderr hides passwords, which os.Stderr does not.
-	prepared bool         // prepare has found the command line valid.
+	stderr   *interrupt.Pipe // stderr hides passwords, which os.Stderr does not.
+	prepared bool            // prepare has found the command line valid.
 	log      logr.Logger
 	level    slog.LevelVar // A subcommand can change the level after log is made.
 
-	signals *signalRouter
+	signals *interrupt.Router
 }
 
 func (g *globals) addTo(flags *pflag.FlagSet) {
@@ -46,20 +49,20 @@ func (g *globals) addTo(flags *pflag.FlagSet) {
 
 // prepare completes the flags from the environment and the configuration file. It runs before every subcommand.
 func (g *globals) prepare(cmd *cobra.Command, args []string) error {
-	flags, known := settingsOf(cmd), settingsOf(cmd.Root().Commands()...)
+	flags, known := configurableFlags(cmd), configurableFlags(cmd.Root().Commands()...)
 	if err := g.redis.CheckCommandLine(flags); err != nil {
 		return err
 	}
-	if err := readVariables(flags); err != nil {
+	if err := settings.ReadVariables(flags); err != nil {
 		return err
 	}
 	g.redis.PreferPasswordVariables(flags)
 	if g.config != "" {
-		if err := readConfig(flags, known, g.config); err != nil {
+		if err := settings.ReadConfig(flags, known, g.config); err != nil {
 			return fmt.Errorf("--config is %q: %w", g.config, err)
 		}
 	}
-	if err := cmp.Or(checkSizes(cmd, args), checkName("--namespace or REDLOCK_NAMESPACE", g.namespace), checkValues(cmd.Flags())); err != nil {
+	if err := g.checkInput(cmd, args); err != nil {
 		return err
 	}
 	if err := g.setLogLevel(g.logLevel); err != nil {
@@ -74,25 +77,36 @@ func (g *globals) prepare(cmd *cobra.Command, args []string) error {
 	default:
 		return fmt.Errorf("--log-format is %q: it can be text or json", g.logFormat)
 	}
-	// A single run does not log unknown variables, because cron would mail the line.
-	if unknown := unknownVariables(known); len(unknown) > 0 && !flags.Changed("once") && !flags.Changed("no-wait") {
+	if unknown := settings.UnknownVariables(known); len(unknown) > 0 && !isStartedByCron(flags) {
 		g.log.Info("Ignoring variables that are no settings", "variables", unknown)
 	}
-	if cmd.Name() != "run" { // run passes all signals on to its command.
-		endAtNextSignal(cmd.Context())
+	if !hasTrait(cmd, runsCommand) {
+		interrupt.EndAtNextSignal(cmd.Context())
 	}
-	if cmd.Name() == cobra.ShellCompRequestCmd {
+	if cmd.Name() == cobra.ShellCompRequestCmd { // cobra creates this command, so it cannot have a trait.
 		dropCompletionErrors(cmd)
 	}
 	g.prepared = true
 	return nil
 }
 
+func (g *globals) checkInput(cmd *cobra.Command, args []string) error {
+	names := args
+	if hasTrait(cmd, runsCommand) {
+		names = args[:min(1, len(args))]
+	}
+	return cmp.Or(
+		settings.CheckSizes(cmd.Flags(), names),
+		settings.CheckName("--namespace or REDLOCK_NAMESPACE", g.namespace),
+		settings.CheckValues(cmd.Flags()),
+	)
+}
+
 // open connects to Redis. The caller closes the connection.
 func (g *globals) open(ctx context.Context) (*conn.Connection, error) {
 	c, err := g.redis.Open(ctx, g.log)
 	if err != nil && !errors.Is(err, conn.ErrUnreachable) {
-		return nil, usageError(err)
+		return nil, exit.UsageError(err)
 	}
 	return c, err
 }
@@ -106,15 +120,10 @@ func (g *globals) setLogLevel(name string) error {
 	return nil
 }
 
-// warn logs a warning at any log level.
-func (g *globals) warn(text string) {
-	_ = logr.ToSlogHandler(g.log).Handle(context.Background(), slog.NewRecord(time.Now(), slog.LevelWarn, text, 0))
-}
-
 // openFor is open for a command that takes one name. It checks the name first, and returns what find makes of it.
 func (g *globals) openFor(ctx context.Context, name string) (*conn.Connection, scan.Name, error) {
 	if _, err := candidate.NewKeys(g.namespace, name); err != nil {
-		return nil, scan.Name{}, usageError(err)
+		return nil, scan.Name{}, exit.UsageError(err)
 	}
 	c, err := g.open(ctx)
 	if err != nil {
@@ -126,4 +135,27 @@ func (g *globals) openFor(ctx context.Context, name string) (*conn.Connection, s
 // find returns the election or job that an argument names. The argument may include the namespace, as in alerts and logs.
 func (g *globals) find(ctx context.Context, c *conn.Connection, name string) scan.Name {
 	return locate.Find(ctx, c.Manager, c.Nodes, scan.Name{Namespace: g.namespace, Name: name})
+}
+
+// addOutputFlag adds --output to a subcommand.
+func addOutputFlag(cmd *cobra.Command, format *output.Format) {
+	cmd.Flags().StringVarP((*string)(format), "output", "o", "table", "table, wide, json or yaml")
+	completeFlag(cmd, "output", output.Formats...)
+}
+
+// candidateKeys returns the keys of an election in which this process takes part.
+func (g *globals) candidateKeys(name string) (candidate.Keys, error) {
+	keys, err := candidate.NewKeys(g.namespace, name)
+	if err = cmp.Or(err, settings.CheckName("NAME", name)); err != nil {
+		return keys, exit.UsageError(err)
+	}
+	before, after, cut := strings.Cut(name, "/")
+	switch {
+	case !cut || before == "" || g.namespace != "" && g.namespace != before:
+	case output.HasPassword(name): // The other warning would cut the password into parts that cannot be hidden.
+		output.Warn(g.log, "NAME seems to contain a password, and is stored in Redis: the address of Redis belongs in REDLOCK_REDIS")
+	default:
+		output.Warn(g.log, fmt.Sprintf("%q is another election than %q with -n %q: write it alike on all machines", name, after, before))
+	}
+	return keys, nil
 }

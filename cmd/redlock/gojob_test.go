@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
@@ -131,7 +132,7 @@ func TestJobThatHasNotRunShowsItsNextTick(t *testing.T) {
 	j.schedule(cronjob.Job{Schedule: cronjob.Every(5*time.Hour + 30*time.Minute + 50*time.Second)})
 	j.want("status", jobsHeader+`job +idle +`+dateTime+` \(in 5h30m\) +- +- +- +waits for its first tick\n$`)
 	j.await("history", `^The job has not run yet\.\n$`)
-	wantFailure(t, j.args("step-down"), exitFailure, "is a job, and has no leader", "redlock suspend")
+	wantFailure(t, j.args("step-down"), exit.Failure, "is a job, and has no leader", "redlock suspend")
 }
 
 func TestRunningJobIsNoElection(t *testing.T) {
@@ -145,7 +146,7 @@ func TestRunningJobIsNoElection(t *testing.T) {
 	j.awaitRun()
 	j.want("status", jobsHeader+`job +running +.* ago\) +web-1 +- +-\n$`)
 	j.want("history", runsHeader+`\d+ +web-1 .* failed\n\d+ +web-1 .* succeeded\n\d+ +web-1 +`+dateTime+` +- +\S+ +running\n$`)
-	wantFailure(t, j.args("step-down", "--wait=1s"), exitFailure, "is a job, and has no leader", "redlock stop", "redlock suspend")
+	wantFailure(t, j.args("step-down", "--wait=1s"), exit.Failure, "is a job, and has no leader", "redlock stop", "redlock suspend")
 }
 
 func TestRunMissesARenewalOnlyAfterAThirdOfItsLease(t *testing.T) {
@@ -175,7 +176,7 @@ func TestJobOfAModuleShowsItsLastRun(t *testing.T) {
 	if missed := j.renewalsMissed(); missed != 0 {
 		t.Errorf("a run that has ended has missed %d renewals", missed)
 	}
-	wantFailure(t, j.args("step-down", "--wait=1s"), exitFailure, "is a job, and has no leader")
+	wantFailure(t, j.args("step-down", "--wait=1s"), exit.Failure, "is a job, and has no leader")
 }
 
 func TestLeaderUnderTheNameOfAJobIsShownAndStepsDown(t *testing.T) {

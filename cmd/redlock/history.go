@@ -13,7 +13,9 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/orlease"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/output"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/status"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
@@ -21,7 +23,7 @@ import (
 )
 
 func newHistoryCommand(g *globals) *cobra.Command {
-	var o output
+	var o output.Format
 	cmd := &cobra.Command{
 		Use:   "history NAME",
 		Short: "Show the last terms of an election, or the last runs of a job",
@@ -50,7 +52,7 @@ For an unknown name the exit code is 0, and JSON and YAML print an empty list.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completeName,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := o.validate(); err != nil {
+			if err := o.Validate(); err != nil {
 				return err
 			}
 			c, n, err := g.openFor(cmd.Context(), args[0])
@@ -61,11 +63,11 @@ For an unknown name the exit code is 0, and JSON and YAML print an empty list.`,
 			return showHistory(cmd, o, c.Manager, n)
 		},
 	}
-	o.addTo(cmd)
+	addOutputFlag(cmd, &o)
 	return cmd
 }
 
-func showHistory(cmd *cobra.Command, o output, m *redlock.Manager, n scan.Name) error {
+func showHistory(cmd *cobra.Command, o output.Format, m *redlock.Manager, n scan.Name) error {
 	ctx, keys := cmd.Context(), candidate.KeysOf(n.Namespace, n.Name)
 	// The history can do without the holder and the last run.
 	holder, _ := candidate.Read(ctx, m, keys)
@@ -75,7 +77,7 @@ func showHistory(cmd *cobra.Command, o output, m *redlock.Manager, n scan.Name) 
 		if err != nil {
 			return fmt.Errorf("reading the history: %w", err)
 		}
-		return o.write(cmd.OutOrStdout(), all, func(w io.Writer, _ bool) { writeRuns(w, all) })
+		return o.Write(cmd.OutOrStdout(), all, func(w io.Writer, _ bool) { writeRuns(w, all) })
 	}
 	terms, err := m.History(ctx, keys.Lease, keys.Epoch)
 	if err != nil {
@@ -83,17 +85,17 @@ func showHistory(cmd *cobra.Command, o output, m *redlock.Manager, n scan.Name) 
 	}
 	lease := orlease.Read(ctx, m, n)
 	if !lease.Decides() && isUnknown(ctx, m, keys, terms) {
-		note := unknownNameLine(n.Namespace, n.Name)
-		if !o.isTable() {
+		note := status.UnknownNameLine(n.Namespace, n.Name)
+		if !o.IsTable() {
 			fmt.Fprint(cmd.ErrOrStderr(), note)
 		}
-		return o.write(cmd.OutOrStdout(), []rankedTerm{}, func(w io.Writer, _ bool) { fmt.Fprint(w, note) })
+		return o.Write(cmd.OutOrStdout(), []rankedTerm{}, func(w io.Writer, _ bool) { fmt.Fprint(w, note) })
 	}
 	ranked := withRank(terms, holder)
-	return o.write(cmd.OutOrStdout(), ranked, func(w io.Writer, wide bool) {
+	return o.Write(cmd.OutOrStdout(), ranked, func(w io.Writer, wide bool) {
 		writeTerms(w, ranked, lease, wide)
 		if lease.Decides() && !holder.Held() {
-			fmt.Fprint(w, "\n", line("A term can go on or begin without Redis, because "+lease.Hint()))
+			fmt.Fprint(w, "\n", output.Line("A term can go on or begin without Redis, because "+lease.Hint()))
 		}
 	})
 }
@@ -136,17 +138,17 @@ func writeTerms(w io.Writer, terms []rankedTerm, lease orlease.Lease, wide bool)
 		fmt.Fprintln(w, "No terms are known. Check that the candidates may write the history: see redlock doctor.")
 		return
 	}
-	hasRank := slices.ContainsFunc(terms, func(t rankedTerm) bool { return needsColumn(t.Rank, wide) })
+	hasRank := slices.ContainsFunc(terms, func(t rankedTerm) bool { return status.NeedsColumn(t.Rank, wide) })
 	write := func(cells ...any) {
 		if !hasRank {
 			cells = cells[:len(cells)-1]
 		}
-		fmt.Fprint(w, line(cells...))
+		fmt.Fprint(w, output.Line(cells...))
 	}
 	write("EPOCH", "LEADER", "START", "END", "FOR", "REASON", "RANK")
 	for _, t := range terms {
 		end, lasted := describeEnd(t.Term)
-		write(t.Epoch, t.Identity, t.Start.Format(time.DateTime), end, lasted, cmp.Or(lease.Reword(t.Reason), "leads"), cmp.Or(describeRank(t.Rank), "-"))
+		write(t.Epoch, t.Identity, t.Start.Format(time.DateTime), end, lasted, cmp.Or(lease.Reword(t.Reason), "leads"), cmp.Or(status.DescribeRank(t.Rank), "-"))
 	}
 }
 
@@ -155,17 +157,17 @@ func writeRuns(w io.Writer, all []election.Term) {
 		fmt.Fprintln(w, "The job has not run yet.")
 		return
 	}
-	fmt.Fprint(w, line("EPOCH", "ON", "START", "END", "TOOK", "RESULT"))
+	fmt.Fprint(w, output.Line("EPOCH", "ON", "START", "END", "TOOK", "RESULT"))
 	for _, t := range all {
 		end, lasted := describeEnd(t)
-		fmt.Fprint(w, line(t.Epoch, t.Identity, t.Start.Format(time.DateTime), end, lasted, cmp.Or(t.Reason, "running")))
+		fmt.Fprint(w, output.Line(t.Epoch, t.Identity, t.Start.Format(time.DateTime), end, lasted, cmp.Or(t.Reason, "running")))
 	}
 }
 
 // describeEnd returns when t has ended, or "-", and how long it has lasted.
-func describeEnd(t election.Term) (end string, lasted seconds) {
+func describeEnd(t election.Term) (end string, lasted output.Seconds) {
 	if t.End.IsZero() {
-		return "-", seconds(time.Since(t.Start))
+		return "-", output.Seconds(time.Since(t.Start))
 	}
-	return t.End.Format(time.DateTime), seconds(t.End.Sub(t.Start))
+	return t.End.Format(time.DateTime), output.Seconds(t.End.Sub(t.Start))
 }

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
@@ -20,9 +21,9 @@ func TestStubbornCommandIsGoneBeforeAnotherLeads(t *testing.T) {
 	server := redistest.Start(t)
 	codes := map[string]int{
 		"WatchdogIsKilled":                    128 + int(syscall.SIGKILL), // under a valid lease
-		"WatchdogIsStoppedAndTheNetworkIsCut": exitLost,
-		"TheNetworkIsCut":                     exitLost,
-		"TheLeaseIsDeleted":                   exitLost,
+		"WatchdogIsStoppedAndTheNetworkIsCut": exit.Lost,
+		"TheNetworkIsCut":                     exit.Lost,
+		"TheLeaseIsDeleted":                   exit.Lost,
 	}
 	for name, fault := range map[string]func(t *testing.T, c *child, proxy *redistest.Proxy, lease string){
 		"RedlockIsKilled":  func(_ *testing.T, c *child, _ *redistest.Proxy, _ string) { c.Kill() },

@@ -13,6 +13,8 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/runner"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
@@ -22,7 +24,7 @@ import (
 const role = "TEST_ROLE_OF_REDLOCK"
 
 func TestMain(m *testing.M) {
-	if runWatchdog() {
+	if runner.RunWatchdog() {
 		return
 	}
 	switch os.Getenv(role) {
@@ -107,19 +109,19 @@ func TestWrongCommandLinesAreRefusedInOneLine(t *testing.T) {
 		{"watch x --cert /nonexistent", "--key"},
 		{"watch x --password-file /nonexistent", "/nonexistent"},
 	} {
-		wantFailure(t, strings.Fields(c.args), exitUsage, c.text)
+		wantFailure(t, strings.Fields(c.args), exit.Usage, c.text)
 	}
 }
 
 func TestUnreachableRedisIsNamed(t *testing.T) {
 	s := redistest.Start(t)
 	s.Kill()
-	wantFailure(t, []string{"watch", "x", "--redis", s.Addr()}, exitUnreachable, "cannot use Redis", s.Addr())
+	wantFailure(t, []string{"watch", "x", "--redis", s.Addr()}, exit.Unreachable, "cannot use Redis", s.Addr())
 }
 
 func TestPasswordOnTheCommandLineIsRefused(t *testing.T) {
 	args := []string{"watch", "x", "--redis", "redis://ann:tulip@localhost"}
-	wantFailure(t, args, exitUsage, "REDLOCK_PASSWORD", "--password-file")
+	wantFailure(t, args, exit.Usage, "REDLOCK_PASSWORD", "--password-file")
 	if _, _, stderr := runLine(t, args...); strings.Contains(stderr, "tulip") {
 		t.Errorf("it repeats the password: %s", stderr)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -20,7 +21,7 @@ func TestManWritesAPageForEveryCommand(t *testing.T) {
 			t.Errorf("%s: %v", c.Name(), err)
 		}
 	}
-	wantFailure(t, []string{"man", "/nonexistent"}, exitFailure, "/nonexistent")
+	wantFailure(t, []string{"man", "/nonexistent"}, exit.Failure, "/nonexistent")
 }
 
 // TestHelpIsComplete looks at every command that is ours.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/cronjob"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
@@ -98,7 +99,7 @@ func TestUnknownCommandDoesNotSuggestItsOpposite(t *testing.T) {
 		"untrigger": `for "redlock" (see`,
 		"supsend":   "Did you mean this? suspend (see",
 	} {
-		if code, _, stderr := runLine(t, command, "job"); code != exitUsage || !strings.Contains(stderr, want) {
+		if code, _, stderr := runLine(t, command, "job"); code != exit.Usage || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit code %d: %s", command, code, stderr)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
@@ -41,7 +42,7 @@ func TestSubcommandsFindTheNameThatAlertsPrint(t *testing.T) {
 		}
 	}
 	leader.awaitOutput("epoch 41")
-	wantFailure(t, []string{"suspend", "shop/orders", redis}, exitFailure, "orders is an election")
+	wantFailure(t, []string{"suspend", "shop/orders", redis}, exit.Failure, "orders is an election")
 	if _, _, warning := runLine(t, "epoch", "shop/lost", "--raise", "7", redis); !strings.Contains(warning, "repeat this with -n") {
 		t.Errorf("for a name that Redis has lost, epoch warns %q", warning)
 	}

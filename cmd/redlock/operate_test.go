@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -33,7 +34,7 @@ func TestRunHandsOverWhenItsHealthURLFailsAndBackOnRequest(t *testing.T) {
 	b := run("--identity=b")
 	code.Store(http.StatusInternalServerError)
 	b.awaitOutput("leading under epoch 2\n")
-	if code, _, stderr := runLine(t, "step-down", "job", redis, "--to=a"); code != exitFailure || !strings.Contains(stderr, "anybody could lead") {
+	if code, _, stderr := runLine(t, "step-down", "job", redis, "--to=a"); code != exit.Failure || !strings.Contains(stderr, "anybody could lead") {
 		t.Errorf("a handover to an unhealthy candidate: exit code %d: %s", code, stderr)
 	}
 	code.Store(http.StatusOK)
@@ -50,13 +51,13 @@ func TestNamesThatWouldElectASecondLeaderAreRefusedOrWarnedOf(t *testing.T) {
 	for args, want := range map[string]string{
 		"job -n --once": "--no-wait", "job -n": "--no-wait", "job --identity --once": `--identity is "--once"`, "job\u200b": `NAME is "job\u200b"`,
 	} {
-		wantFailure(t, strings.Fields("run --embedded "+args+" -- true"), exitUsage, want)
+		wantFailure(t, strings.Fields("run --embedded "+args+" -- true"), exit.Usage, want)
 	}
 	if code, _, stderr := runLine(t, "run", "prod/job", "--embedded", "--once", "--", "true"); code != 0 || !strings.Contains(stderr, "WARN") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
 	for _, namespace := range []string{"prod ", "prod\r", "prod\n", `"prod"`} {
 		t.Setenv("REDLOCK_NAMESPACE", namespace)
-		wantFailure(t, strings.Fields("run job --embedded -- true"), exitUsage, "REDLOCK_NAMESPACE is "+strconv.Quote(namespace))
+		wantFailure(t, strings.Fields("run job --embedded -- true"), exit.Usage, "REDLOCK_NAMESPACE is "+strconv.Quote(namespace))
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/connect"
 	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
@@ -49,7 +50,7 @@ func TestCommandsSayThatTheLeaseDecidesWhenRedisHasNoCopy(t *testing.T) {
 		"status operator-eu -ojson":  {0, `"kubernetesLease"`},
 		"history operator-eu":        {0, "left Redis"},
 		"history operator-eu -owide": {0, hint + "\n"},
-		"step-down operator-eu":      {exitFailure, hint},
+		"step-down operator-eu":      {exit.Failure, hint},
 	} {
 		code, stdout, stderr := runLine(t, append(strings.Fields(command), "-n=shop", "--redis="+s.Addr())...)
 		if out := stdout + stderr; code != want.code || !strings.Contains(out, want.text) || strings.Contains(out, "nobody leads") {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/output"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
@@ -30,8 +32,8 @@ func wantNoPassword(t *testing.T, args ...string) {
 func TestURLInPlaceOfTheNameLosesOnlyItsPassword(t *testing.T) {
 	addr := redistest.Single(t)
 	url := "redis://ann:tul-lip@" + addr
-	wantFailure(t, []string{url}, exitUsage, `unknown command "redis://ann:***@`+addr)
-	wantFailure(t, []string{"step-down", url, "--redis", addr}, exitFailure, "redis://ann:***@"+addr)
+	wantFailure(t, []string{url}, exit.Usage, `unknown command "redis://ann:***@`+addr)
+	wantFailure(t, []string{"step-down", url, "--redis", addr}, exit.Failure, "redis://ann:***@"+addr)
 	for _, format := range []string{"table", "json", "yaml"} {
 		wantNoPassword(t, "status", url, "--redis", addr, "-o", format)
 	}
@@ -52,10 +54,10 @@ func TestSettingsAreNotQuotedWithTheirPassword(t *testing.T) {
 func TestLogsLosePasswordsAndStayValid(t *testing.T) {
 	for _, arg := range argumentsWithPassword {
 		var log strings.Builder
-		slog.New(slog.NewJSONHandler(hideInMessages(&log, []string{arg}), nil)).Info("Leading", "lease", arg, "by", "ann@web-1")
+		slog.New(slog.NewJSONHandler(output.HideInMessages(&log, []string{arg}), nil)).Info("Leading", "lease", arg, "by", "ann@web-1")
 		var entry struct{ Lease, By string }
 		must.Succeed(t, json.Unmarshal([]byte(log.String()), &entry))
-		if !strings.Contains(entry.Lease, hidden) || strings.Contains(entry.Lease, "tul") || entry.By != "ann@web-1" {
+		if !strings.Contains(entry.Lease, "***") || strings.Contains(entry.Lease, "tul") || entry.By != "ann@web-1" {
 			t.Errorf("%q: %s", arg, log.String())
 		}
 	}

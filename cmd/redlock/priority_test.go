@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -18,17 +19,17 @@ func TestWrongPriorityIsRefusedFromEverySource(t *testing.T) {
 		"sidecar x --priority 1.5":             "write a whole number",
 		"sidecar x --priority -2147483649":     "--priority is -2147483649: it must be from",
 	} {
-		wantFailure(t, strings.Fields("--embedded "+args), exitUsage, want)
+		wantFailure(t, strings.Fields("--embedded "+args), exit.Usage, want)
 	}
 	config := write(t, "priority: 3000000000\n")
-	wantFailure(t, []string{"sidecar", "x", "--embedded", "--config", config}, exitUsage, "--priority is 3000000000: it must be from")
+	wantFailure(t, []string{"sidecar", "x", "--embedded", "--config", config}, exit.Usage, "--priority is 3000000000: it must be from")
 	t.Setenv("REDLOCK_PRIORITY", "high")
-	wantFailure(t, []string{"sidecar", "x", "--embedded"}, exitUsage, "REDLOCK_PRIORITY", "write a whole number")
+	wantFailure(t, []string{"sidecar", "x", "--embedded"}, exit.Usage, "REDLOCK_PRIORITY", "write a whole number")
 }
 
 func TestFlagResetsThePriorityOfAVariableForAJob(t *testing.T) {
 	t.Setenv("REDLOCK_PRIORITY", "5")
-	wantFailure(t, strings.Fields("run x --embedded --once -- true"), exitUsage, "--priority is 5")
+	wantFailure(t, strings.Fields("run x --embedded --once -- true"), exit.Usage, "--priority is 5")
 	succeed(t, strings.Fields("run x --embedded --once --priority 0 -- true")...)
 }
 

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
@@ -85,26 +84,5 @@ func TestCommandsShowTheRankThroughTwoHandovers(t *testing.T) {
 	awaitMatch(t, ` priority 2, pinned\n$`, command("status"))
 	for _, url := range []string{near, far} {
 		awaitMatch(t, `"name":"far".*"priority":2,"pinned":true}`, bodyOf(t, url))
-	}
-}
-
-func TestTableHasAColumnForRanksOnlyWhereTheyMatter(t *testing.T) {
-	for _, c := range []struct {
-		rank candidate.Rank
-		wide bool
-		end  string // of the leader's row
-	}{
-		{candidate.Rank{}, false, "\t0\n"},
-		{candidate.Rank{}, true, "\thost:80\n"},
-		{candidate.Rank{Pinned: true}, false, "\t0\n"},
-		{candidate.Rank{Pinned: true}, true, "\thost:80\tpinned\n"},
-		{candidate.Rank{Unable: true}, false, "\t0\tunable to work\n"},
-		{candidate.Rank{Priority: -3, Unable: true}, false, "\t0\tpriority -3, unable to work\n"},
-	} {
-		var table strings.Builder
-		writeElections(&table, columns{wide: c.wide}, electionStatus{Name: "vacant"}, electionStatus{Identity: "a", Advertised: "host:80", Rank: c.rank})
-		if !strings.HasSuffix(table.String(), c.end) {
-			t.Errorf("%+v:\n%s", c, &table)
-		}
 	}
 }

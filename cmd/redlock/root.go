@@ -10,6 +10,11 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/interrupt"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/output"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/settings"
 )
 
 const rootHelp = `Run a command on one machine at a time, and see who leads.
@@ -74,7 +79,7 @@ func newRootCommand(g *globals) *cobra.Command {
 		PersistentPreRunE: g.prepare,
 	}
 	g.addTo(root.PersistentFlags())
-	root.SetFlagErrorFunc(shortenFlagError)
+	root.SetFlagErrorFunc(settings.ShortenFlagError)
 	completeFlag(root, "log-level", "error", "info", "debug")
 	completeFlag(root, "log-format", "text", "json")
 	root.AddCommand(
@@ -88,34 +93,32 @@ func newRootCommand(g *globals) *cobra.Command {
 }
 
 // execute runs the command line args and returns the exit code. An error is one line on stderr. signals may be nil.
-func execute(ctx context.Context, signals *signalRouter, args []string, stdout, stderr io.Writer) int {
-	g := &globals{stderr: watchPipe(hideInMessages(stderr, args)), signals: cmp.Or(signals, new(signalRouter))}
+func execute(ctx context.Context, signals *interrupt.Router, args []string, stdout, stderr io.Writer) int {
+	g := &globals{stderr: interrupt.WatchPipe(output.HideInMessages(stderr, args)), signals: cmp.Or(signals, new(interrupt.Router))}
 	root := newRootCommand(g)
 	if slices.ContainsFunc(args, isNegation) {
 		root.SuggestionsMinimumDistance = 1 // By default cobra takes "un" for a typo, and suggests the opposite command.
 	}
 	root.SetArgs(args)
-	root.SetOut(hideInResults(stdout, args))
+	root.SetOut(output.HideInResults(stdout, args))
 	root.SetErr(g.stderr)
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
-		return exitOK
+		return exit.OK
 	}
 	if !g.prepared { // Either cobra or prepare has refused the flags or the arguments.
-		err = usageError(fmt.Errorf("%w (see %s --help)", err, cmd.CommandPath()))
+		err = exit.UsageError(fmt.Errorf("%w (see %s --help)", err, cmd.CommandPath()))
 	}
-	if signalled := context.Cause(ctx); isStatus(signalled) && !isStatus(err) {
+	if signalled := context.Cause(ctx); exit.IsStatus(signalled) && !exit.IsStatus(err) {
 		err = signalled
 	}
-	if !isStatus(err) {
-		fmt.Fprint(g.stderr, line("redlock: "+oneLine(err.Error())))
+	if !exit.IsStatus(err) {
+		fmt.Fprint(g.stderr, output.Line("redlock: "+output.OneLine(err.Error())))
 	}
-	return exitCode(err)
+	return exit.Code(err)
 }
 
 func isNegation(word string) bool { return strings.HasPrefix(word, "un") }
-
-func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
 // version returns the module's version, or the commit that the binary was built from.
 func version() string {

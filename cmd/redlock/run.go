@@ -9,8 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/interrupt"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/runner"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/settings"
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
 const runHelp = `Run a command while this machine leads the election NAME.
@@ -109,22 +112,8 @@ lease, and exits with 141. With --once or --no-wait, the log is dropped instead,
 on. If the command fails while its standard output is a closed pipe, redlock exits with the
 command's code instead of starting it again.`
 
-const defaultWithin = 30 * time.Second
-
-type runOptions struct {
-	once, noWait  bool
-	proofOfDeath  bool
-	within, wait  time.Duration
-	identity      string
-	priority      priority
-	healthURL     string
-	leaseDuration time.Duration
-	grace         time.Duration
-	timeLimit     time.Duration
-}
-
 func newRunCommand(g *globals) *cobra.Command {
-	var o runOptions
+	var o runner.Options
 	cmd := &cobra.Command{
 		Use:   "run NAME [flags] -- COMMAND [ARGUMENT...]",
 		Short: "Run a command while this machine leads",
@@ -137,8 +126,9 @@ func newRunCommand(g *globals) *cobra.Command {
 
   # only if no other machine runs it
   redlock run migrate --no-wait -- ./migrate.sh || echo "exit code $?"`,
+		Annotations: traits(isConfigurable, runsCommand),
 		Args: func(cmd *cobra.Command, args []string) error {
-			if err := checkValues(cmd.Flags()); err != nil {
+			if err := settings.CheckValues(cmd.Flags()); err != nil {
 				return err
 			}
 			if cmd.ArgsLenAtDash() != 1 || len(args) < 2 {
@@ -147,62 +137,52 @@ func newRunCommand(g *globals) *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := o.validate(); err != nil {
-				return usageError(err)
+			if err := o.Validate(); err != nil {
+				return exit.UsageError(err)
 			}
-			if cmd.Flags().Changed("within") && !o.once && !o.noWait {
-				return usageError(fmt.Errorf("--within is %v: it needs --once, without which the command runs again and again", o.within))
+			if cmd.Flags().Changed("within") && !o.Once && !o.NoWait {
+				return exit.UsageError(fmt.Errorf("--within is %v: it needs --once, without which the command runs again and again", o.Within))
 			}
-			if o.noWait && !o.once {
-				o.once = true
+			if o.NoWait && !o.Once {
+				o.Once = true
 				if !cmd.Flags().Changed("within") {
-					o.within = 0 // --no-wait alone means a single run, not a job that several machines start.
+					o.Within = 0 // --no-wait alone means a single run, not a job that several machines start.
 				}
 			}
-			if o.once && !cmd.Flags().Changed("log-level") { // cron sends all output by mail.
+			if o.Once && !cmd.Flags().Changed("log-level") { // cron sends all output by mail.
 				g.level.Set(slog.LevelError)
 			}
-			serve := func(ctx context.Context) error { return run(ctx, g, o, args[0], args[1:]) }
-			if o.once { // A job ends by itself, and matters more than its log.
-				catchClosedPipes()
+			serve := func(ctx context.Context) error { return g.runCommand(ctx, o, args[0], args[1:]) }
+			if o.Once { // A job ends by itself, and matters more than its log.
+				interrupt.CatchClosedPipes()
 				return serve(cmd.Context())
 			}
-			return g.stderr.whileOpen(cmd.Context(), serve)
+			return g.stderr.WhileOpen(cmd.Context(), serve)
 		},
 	}
 	f := cmd.Flags()
-	f.BoolVar(&o.once, "once", false, "run the command once, then exit with its code")
-	f.DurationVar(&o.within, "within", defaultWithin, "with --once: skip the command if a run began after redlock was started here, or less than this time before; 0: never skip")
-	f.DurationVar(&o.wait, "wait", 0, "with --once: how long to wait for another machine, and for Redis (default: for ever, and four lease durations for Redis)")
-	f.BoolVar(&o.noWait, "no-wait", false, "run the command once, or exit with 75 if another machine leads")
-	f.StringVar(&o.identity, "identity", "", "name of this machine in the election (default: its host name and random letters)")
-	f.DurationVar(&o.leaseDuration, "lease-duration", candidate.DefaultLeaseDuration, "time until another machine takes over from one that has died")
-	f.Var(&o.priority, "priority", priorityUsage)
-	f.StringVar(&o.healthURL, "health-url", "", healthUsage)
-	f.BoolVar(&o.proofOfDeath, "proof-of-death", false, "in a Pod: after a crash, end the term of this container's last start at once")
-	f.DurationVar(&o.grace, "grace", 30*time.Second, "time from SIGTERM to SIGKILL at a step-down or at --time-limit")
-	f.DurationVar(&o.timeLimit, "time-limit", 0, "with --once: end the command after this time, and count the run as failed (default: no limit)")
+	f.BoolVar(&o.Once, "once", false, "run the command once, then exit with its code")
+	f.DurationVar(&o.Within, "within", runner.DefaultWithin, "with --once: skip the command if a run began after redlock was started here, or less than this time before; 0: never skip")
+	f.DurationVar(&o.Wait, "wait", 0, "with --once: how long to wait for another machine, and for Redis (default: for ever, and four lease durations for Redis)")
+	f.BoolVar(&o.NoWait, "no-wait", false, "run the command once, or exit with 75 if another machine leads")
+	f.StringVar(&o.Identity, "identity", "", "name of this machine in the election (default: its host name and random letters)")
+	f.DurationVar(&o.LeaseDuration, "lease-duration", candidate.DefaultLeaseDuration, "time until another machine takes over from one that has died")
+	f.Var(&o.Priority, "priority", settings.PriorityUsage)
+	f.StringVar(&o.HealthURL, "health-url", "", settings.HealthUsage)
+	f.BoolVar(&o.ProofOfDeath, "proof-of-death", false, "in a Pod: after a crash, end the term of this container's last start at once")
+	f.DurationVar(&o.Grace, "grace", 30*time.Second, "time from SIGTERM to SIGKILL at a step-down or at --time-limit")
+	f.DurationVar(&o.TimeLimit, "time-limit", 0, "with --once: end the command after this time, and count the run as failed (default: no limit)")
+	markForCron(f.Lookup("once"))
+	markForCron(f.Lookup("no-wait"))
 	return cmd
 }
 
-func (o *runOptions) validate() error {
-	switch {
-	case o.leaseDuration < time.Second:
-		return fmt.Errorf("--lease-duration is %v: it must be at least 1s, so that a busy machine can end the command in time", o.leaseDuration)
-	case o.within < 0:
-		return fmt.Errorf("--within is %v: it must not be negative", o.within)
-	case o.within > runs.Keep:
-		return fmt.Errorf("--within is %v: it must be at most %v, because Redis keeps the last run for that time", o.within, runs.Keep)
-	case o.wait < 0 || o.wait > 0 && (!o.once || o.noWait):
-		return fmt.Errorf("--wait is %v: it must be positive, with --once and without --no-wait", o.wait)
-	case o.grace < 0:
-		return fmt.Errorf("--grace is %v: it must not be negative", o.grace)
-	case o.timeLimit < 0:
-		return fmt.Errorf("--time-limit is %v: it must not be negative", o.timeLimit)
-	case o.timeLimit > 0 && !o.once && !o.noWait:
-		return fmt.Errorf("--time-limit is %v: it needs --once, without which the command runs again and again", o.timeLimit)
-	case o.priority != 0 && (o.once || o.noWait):
-		return fmt.Errorf("--priority is %d: with --once or --no-wait it must be 0, because it would interrupt a run on another machine", o.priority)
+func (g *globals) runCommand(ctx context.Context, o runner.Options, name string, args []string) error {
+	if _, err := g.candidateKeys(name); err != nil {
+		return err
 	}
-	return o.priority.validate()
+	return runner.Run(ctx, runner.Config{
+		Options: o, Namespace: g.namespace, Name: name, Args: args,
+		RedisFlags: &g.redis, Signals: g.signals, Log: g.log, Stderr: g.stderr,
+	})
 }

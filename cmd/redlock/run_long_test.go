@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -28,7 +29,7 @@ func TestRunWorksOnEveryKindOfRedis(t *testing.T) {
 				t.Errorf("afterwards the list is\n%s", list)
 			}
 			code, report, _ := runLine(t, "doctor", "job", "--redis", redis, "--timeout", "1m", "--samples", "3")
-			if code != exitFailure || !strings.Contains(report, "appendonly") { // which these servers do without
+			if code != exit.Failure || !strings.Contains(report, "appendonly") { // which these servers do without
 				t.Errorf("exit code of doctor: %d\n%s", code, report)
 			}
 		})

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
@@ -154,18 +155,18 @@ func TestExitCodesOfRun(t *testing.T) {
 		{"run NAME --once -- sh -c kill\t-9\t$$", 128 + 9, ""},
 		{"run NAME --once -- /", 126, "is a directory"},
 		{"run NAME --once -- nonexistent-command", 127, "nonexistent-command"},
-		{"run " + led + " --no-wait -- true", exitNotAcquired, "somebody leads " + led},
-		{"run NAME --redis " + gone.Addr() + " --once --wait 10ms -- true", exitUnreachable, gone.Addr()},
-		{"run NAME true", exitUsage, "redlock run NAME -- COMMAND"},
-		{"run NAME --", exitUsage, "redlock run NAME -- COMMAND"},
-		{"run NAME --lease-duration 1ms -- true", exitUsage, "--lease-duration is 1ms"},
-		{"run NAME --within -1s -- true", exitUsage, "--within is -1s"},
-		{"run NAME --once --within 721h -- true", exitUsage, "--within is 721h0m0s: it must be at most 720h0m0s"},
-		{"run NAME --grace -1s -- true", exitUsage, "--grace is -1s"},
+		{"run " + led + " --no-wait -- true", exit.NotAcquired, "somebody leads " + led},
+		{"run NAME --redis " + gone.Addr() + " --once --wait 10ms -- true", exit.Unreachable, gone.Addr()},
+		{"run NAME true", exit.Usage, "redlock run NAME -- COMMAND"},
+		{"run NAME --", exit.Usage, "redlock run NAME -- COMMAND"},
+		{"run NAME --lease-duration 1ms -- true", exit.Usage, "--lease-duration is 1ms"},
+		{"run NAME --within -1s -- true", exit.Usage, "--within is -1s"},
+		{"run NAME --once --within 721h -- true", exit.Usage, "--within is 721h0m0s: it must be at most 720h0m0s"},
+		{"run NAME --grace -1s -- true", exit.Usage, "--grace is -1s"},
 		{"run NAME --once --time-limit 1h -- true", 0, ""},
-		{"run NAME --no-wait --time-limit 10ms -- sleep 600", exitTimeLimit, "--time-limit 10ms"},
-		{"run NAME --once --time-limit -1s -- true", exitUsage, "--time-limit is -1s"},
-		{"run NAME --time-limit 1h -- true", exitUsage, "--time-limit is 1h0m0s: it needs --once"},
+		{"run NAME --no-wait --time-limit 10ms -- sleep 600", exit.TimeLimit, "--time-limit 10ms"},
+		{"run NAME --once --time-limit -1s -- true", exit.Usage, "--time-limit is -1s"},
+		{"run NAME --time-limit 1h -- true", exit.Usage, "--time-limit is 1h0m0s: it needs --once"},
 	} {
 		args := strings.Fields(strings.ReplaceAll(c.args, "\t", "\x00"))
 		for i := range args {
@@ -186,7 +187,7 @@ func TestRunWithNoWaitEndsIfRedisRefusesTheLease(t *testing.T) {
 	must.Succeed(t, s.Client().Do(t.Context(), "ACL", "SETUSER", "reader", "on", ">tulip", "~*", "&*", "+@all", "-set").Err())
 	t.Setenv("REDLOCK_PASSWORD", "tulip")
 	c := start(t, "", "run", "job", "--redis", s.Addr(), "--user", "reader", "--lease-duration", "3s", "--no-wait", "--", "echo", "ran")
-	if code := c.code(); code != exitUnreachable || c.stdout.String() != "" || !strings.Contains(c.stderr.String(), "has not granted the lease") {
+	if code := c.code(); code != exit.Unreachable || c.stdout.String() != "" || !strings.Contains(c.stderr.String(), "has not granted the lease") {
 		t.Errorf("exit code %d, stdout %q, stderr %q", code, c.stdout.String(), c.stderr.String())
 	}
 }
@@ -197,8 +198,8 @@ func TestRunWithNoWaitReportsItsLoss(t *testing.T) {
 	c := start(t, "", "run", name, "--no-wait", "--redis", server.Addr(), "--lease-duration", "8s", "--", "sh", "-c", "echo ready; sleep 600")
 	c.awaitOutput("ready")
 	must.Succeed(t, server.Client().Set(t.Context(), "{/"+name+"}:lease", "somebody", time.Minute).Err())
-	if code := c.code(); code != exitLost {
-		t.Errorf("exit code %d, want %d: %s", code, exitLost, c.stderr.String())
+	if code := c.code(); code != exit.Lost {
+		t.Errorf("exit code %d, want %d: %s", code, exit.Lost, c.stderr.String())
 	}
 }
 
@@ -385,5 +386,5 @@ func TestVariablesSetTheFlagsOfRun(t *testing.T) {
 		t.Errorf("exit code %d as %q: %s", code, identity, stderr)
 	}
 	t.Setenv("REDLOCK_LEASE_DURATION", "5ms")
-	wantFailure(t, args, exitUsage, "--lease-duration is 5ms")
+	wantFailure(t, args, exit.Usage, "--lease-duration is 5ms")
 }

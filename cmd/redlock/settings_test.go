@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -52,11 +53,11 @@ func TestCommandLineChoosesBetweenRedisAndEmbedded(t *testing.T) {
 	if err := open(t, "--embedded"); err != nil {
 		t.Error(err)
 	}
-	if err := open(t, "--embedded=false"); exitCode(err) != exitUnreachable {
+	if err := open(t, "--embedded=false"); exit.Code(err) != exit.Unreachable {
 		t.Errorf("without an embedded Redis, the one in REDLOCK_REDIS is not used: %v", err)
 	}
 	t.Setenv("REDLOCK_EMBEDDED", "true")
-	if err := open(t, "--redis", "127.0.0.1:1"); exitCode(err) != exitUnreachable {
+	if err := open(t, "--redis", "127.0.0.1:1"); exit.Code(err) != exit.Unreachable {
 		t.Errorf("the Redis of --redis is not used: %v", err)
 	}
 }
@@ -91,7 +92,7 @@ func TestBadSettingsAreNamedAndNotQuoted(t *testing.T) {
 			if c.variable != "" {
 				t.Setenv(c.variable, c.value)
 			}
-			wantFailure(t, args, exitUsage, c.want)
+			wantFailure(t, args, exit.Usage, c.want)
 			if _, _, stderr := runLine(t, args...); strings.Contains(stderr, "tulip") {
 				t.Errorf("it repeats the value: %s", stderr)
 			}
@@ -126,7 +127,7 @@ func TestPasswordsComeFromAFileOrTheEnvironment(t *testing.T) {
 		})
 	}
 	err := open(t, "--redis", s.Addr(), "--password-file", write(t, "wrong"))
-	if exitCode(err) != exitUnreachable || !strings.Contains(err.Error(), "WRONGPASS") || strings.Contains(err.Error(), ": wrong") {
+	if exit.Code(err) != exit.Unreachable || !strings.Contains(err.Error(), "WRONGPASS") || strings.Contains(err.Error(), ": wrong") {
 		t.Errorf("with another password: %v", err)
 	}
 }
@@ -139,17 +140,17 @@ func TestTLSFlagsReachAServerThatWantsACertificate(t *testing.T) {
 		args string
 		code int
 	}{
-		{"--redis " + s.Addr() + " --ca " + ca + " --cert " + cert + " --key " + key, exitOK},
-		{"--redis rediss://" + s.Addr() + " --ca " + ca + " --cert " + cert + " --key " + key + " --server-name 127.0.0.1", exitOK},
-		{"--redis " + s.Addr() + " --ca " + ca, exitUnreachable},
-		{"--redis " + s.Addr() + " --tls", exitUnreachable},
-		{"--redis " + s.Addr(), exitUnreachable},
-		{"--redis " + s.Addr() + " --ca " + key, exitUsage},
-		{"--redis " + s.Addr() + " --cert " + cert, exitUsage},
-		{"--redis " + s.Addr() + " --cert " + cert + " --key " + cert, exitUsage},
+		{"--redis " + s.Addr() + " --ca " + ca + " --cert " + cert + " --key " + key, exit.OK},
+		{"--redis rediss://" + s.Addr() + " --ca " + ca + " --cert " + cert + " --key " + key + " --server-name 127.0.0.1", exit.OK},
+		{"--redis " + s.Addr() + " --ca " + ca, exit.Unreachable},
+		{"--redis " + s.Addr() + " --tls", exit.Unreachable},
+		{"--redis " + s.Addr(), exit.Unreachable},
+		{"--redis " + s.Addr() + " --ca " + key, exit.Usage},
+		{"--redis " + s.Addr() + " --cert " + cert, exit.Usage},
+		{"--redis " + s.Addr() + " --cert " + cert + " --key " + cert, exit.Usage},
 	} {
-		if err := open(t, strings.Fields(c.args)...); exitCode(err) != c.code {
-			t.Errorf("%s: exit code %d, want %d: %v", c.args, exitCode(err), c.code, err)
+		if err := open(t, strings.Fields(c.args)...); exit.Code(err) != c.code {
+			t.Errorf("%s: exit code %d, want %d: %v", c.args, exit.Code(err), c.code, err)
 		}
 	}
 }

@@ -13,7 +13,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/spf13/cobra"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/interrupt"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/runner"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/settings"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/sidecar"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/status"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
@@ -57,7 +62,7 @@ If the log goes to a pipe that is closed, the sidecar stops in order, releases t
 
 func newSidecarCommand(g *globals) *cobra.Command {
 	var listen, label, healthURL string
-	var preference priority
+	var preference settings.Priority
 	cfg := sidecar.Config{}
 	e := &cfg.Election
 	cmd := &cobra.Command{
@@ -66,10 +71,11 @@ func newSidecarCommand(g *globals) *cobra.Command {
 		Long:  sidecarHelp,
 		Example: `  redlock sidecar nightly --redis redis:6379
   curl -sN 'localhost:4040/events?reader=observer'`,
-		Args: cobra.ExactArgs(1),
+		Args:        cobra.ExactArgs(1),
+		Annotations: traits(isConfigurable),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if err := preference.validate(); err != nil {
-				return usageError(err)
+			if err := preference.Validate(); err != nil {
+				return exit.UsageError(err)
 			}
 			if e.Identity == "" {
 				if e.Identity, err = os.Hostname(); err != nil {
@@ -78,22 +84,22 @@ func newSidecarCommand(g *globals) *cobra.Command {
 			}
 			if label != "" {
 				if cfg.Label, err = sidecar.NewPodLabel(label, args[0]); err != nil {
-					return usageError(fmt.Errorf("--label-pod: %w", err))
+					return exit.UsageError(fmt.Errorf("--label-pod: %w", err))
 				}
 			}
 			keys, err := g.candidateKeys(args[0])
 			if err != nil {
 				return err
 			}
-			if e.HealthCheck, err = healthCheck(healthURL); err != nil {
+			if e.HealthCheck, err = settings.HealthCheck(healthURL); err != nil {
 				return err
 			}
 			c, err := g.redis.OpenWithoutPing(g.log) // Until Redis can be reached, the sidecar reports that nobody leads.
 			if err != nil {
-				return usageError(err)
+				return exit.UsageError(err)
 			}
 			defer c.Close()
-			if err := refuseOtherType(cmd.Context(), c.Manager, keys); err != nil {
+			if err := status.RefuseOtherType(cmd.Context(), c.Manager, keys); err != nil {
 				return err
 			}
 			c.RecordSilentNodes()
@@ -104,35 +110,35 @@ func newSidecarCommand(g *globals) *cobra.Command {
 			cfg.Registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 			s, err := sidecar.New(cfg)
 			if err != nil {
-				return usageError(err)
+				return exit.UsageError(err)
 			}
 			l, err := net.Listen("tcp", listen)
 			if err != nil {
 				return fmt.Errorf("--listen is %q: %w", listen, err)
 			}
 			if label == "" || os.Getenv("KUBECONFIG") == "" { // A kubeconfig may start a program, and client-go needs its exit status.
-				defer reapInContainer()()
+				defer runner.ReapInContainer()()
 			}
 			g.log.Info("Serving", "address", l.Addr().String(), "identity", e.Identity)
 			ctx, stop := cmd.Context(), func() {}
 			if !signal.Ignored(syscall.SIGHUP) { // Under nohup, SIGHUP must stay ignored.
 				ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
-				endAtNextSignal(ctx)
+				interrupt.EndAtNextSignal(ctx)
 			}
 			defer stop()
-			return g.stderr.whileOpen(ctx, func(ctx context.Context) error { return s.Run(ctx, l) })
+			return g.stderr.WhileOpen(ctx, func(ctx context.Context) error { return s.Run(ctx, l) })
 		},
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&listen, "listen", "127.0.0.1:4040", "`address` to serve at")
 	flags.StringVar(&e.Identity, "identity", "", "`name` of this candidate (default: the host's, which in a Pod is the Pod's)")
 	flags.StringVar(&e.Advertise, "advertise", "", "`text` to publish while this candidate leads, such as the address of its Pod")
-	flags.Var(&preference, "priority", priorityUsage)
+	flags.Var(&preference, "priority", settings.PriorityUsage)
 	flags.DurationVar(&e.LeaseDuration, "lease-duration", candidate.DefaultLeaseDuration, "how long a lease lasts if it is not renewed")
 	flags.DurationVar(&e.RenewDeadline, "renew-deadline", 0, "how long a leader that cannot renew the lease continues (default 10s, or less for a short lease)")
 	flags.DurationVar(&e.RetryPeriod, "retry-period", 0, "time between two renewals (default 2s, or less for a short lease)")
 	flags.DurationVar(&cfg.DoneTimeout, "done-timeout", 20*time.Second, "how long a leader that stops waits for its work to end")
-	flags.StringVar(&healthURL, "health-url", "", healthUsage)
+	flags.StringVar(&healthURL, "health-url", "", settings.HealthUsage)
 	flags.BoolVar(&cfg.RequireReader, "require-reader", false, "stay out of the election until a program on this machine reads /events")
 	flags.StringVar(&label, "label-pod", "", "`key` of a label for this Pod while it leads; its value is the name of the election")
 	return cmd

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
@@ -28,14 +29,14 @@ func TestSidecarRefusesWrongSettings(t *testing.T) {
 		"sidecar x --done-timeout -1s":         "DoneTimeout is -1s",
 		"sidecar x --redis localhost --tls=no": "--tls",
 	} {
-		wantFailure(t, strings.Fields(args), exitUsage, text)
+		wantFailure(t, strings.Fields(args), exit.Usage, text)
 	}
 	busy, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer busy.Close()
-	wantFailure(t, []string{"sidecar", "x", "--listen", busy.Addr().String()}, exitFailure, "--listen is", "address already in use")
+	wantFailure(t, []string{"sidecar", "x", "--listen", busy.Addr().String()}, exit.Failure, "--listen is", "address already in use")
 }
 
 func TestSidecarServesUntilItIsInterrupted(t *testing.T) {
@@ -58,7 +59,7 @@ func TestSidecarServesUntilItIsInterrupted(t *testing.T) {
 		t.Errorf("the status is\n%s", shown)
 	}
 	_ = resp.Body.Close()
-	if code := interrupt(); code != exitOK {
+	if code := interrupt(); code != exit.OK {
 		t.Errorf("interrupted: exit code %d", code)
 	}
 }

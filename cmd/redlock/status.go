@@ -1,15 +1,15 @@
 package main
 
 import (
+	"context"
 	"errors"
-	"fmt"
-	"io"
-	"maps"
-	"slices"
 
 	"github.com/spf13/cobra"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/output"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/status"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
@@ -51,7 +51,7 @@ Without NAME it scans the keys of the server for ten seconds at most. A group of
 row of the table; give its name for its members and shards. JSON and YAML list each shard.`
 
 func newStatusCommand(g *globals) *cobra.Command {
-	var o output
+	var o output.Format
 	var all bool
 	cmd := &cobra.Command{
 		Use:   "status [NAME]",
@@ -63,92 +63,41 @@ func newStatusCommand(g *globals) *cobra.Command {
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: g.completeName,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := o.validate(); err != nil {
+			if err := o.Validate(); err != nil {
 				return err
 			}
 			if _, err := candidate.NewKeys(g.namespace, "any"); err != nil {
-				return usageError(err)
+				return exit.UsageError(err)
 			}
 			if all && len(args) > 0 {
-				return usageError(errors.New("-A lists all elections: leave out NAME, or give its namespace with -n"))
+				return exit.UsageError(errors.New("-A lists all elections: leave out NAME, or give its namespace with -n"))
 			}
 			r, err := g.openReader(cmd.Context())
 			if err != nil {
 				return err
 			}
-			defer r.close()
+			defer r.Close()
+			p := status.Printer{Format: o, Stdout: cmd.OutOrStdout(), Stderr: cmd.ErrOrStderr()}
 			switch {
 			case len(args) == 1:
-				return r.showOne(cmd, o, g.find(cmd.Context(), r.Connection, args[0]))
+				return r.ShowOne(cmd.Context(), p, g.find(cmd.Context(), r.Connection, args[0]))
 			case all:
-				return r.showList(cmd, o, scan.All)
+				return r.ShowList(cmd.Context(), p, scan.All)
 			default:
-				return r.showList(cmd, o, g.namespace)
+				return r.ShowList(cmd.Context(), p, g.namespace)
 			}
 		},
 	}
-	o.addTo(cmd)
+	addOutputFlag(cmd, &o)
 	cmd.Flags().BoolVarP(&all, "all-namespaces", "A", false, "show all namespaces")
 	return cmd
 }
 
-func (r *reader) showOne(cmd *cobra.Command, o output, n scan.Name) error {
-	ctx := cmd.Context()
-	s, err := r.read(ctx, n.Namespace, n.Name)
+// openReader connects to Redis. The caller closes the reader.
+func (g *globals) openReader(ctx context.Context) (*status.Reader, error) {
+	c, err := g.open(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if s.Group = scan.ReadMembers(ctx, r.answering(), n); s.Group != nil {
-		wanted := make([]scan.Name, s.Group.Shards)
-		for i := range wanted {
-			wanted[i] = scan.Name{Namespace: n.Namespace, Name: fmt.Sprint(n.Name, "/", i)}
-		}
-		if s.Shards, err = r.readAll(ctx, wanted); err != nil {
-			return err
-		}
-	}
-	if s.isUnknown() && !o.isTable() {
-		fmt.Fprint(cmd.ErrOrStderr(), unknownNameLine(n.Namespace, n.Name))
-	}
-	return o.write(cmd.OutOrStdout(), s, func(w io.Writer, wide bool) {
-		if s.isUnknown() {
-			fmt.Fprint(w, unknownNameLine(n.Namespace, n.Name))
-		} else {
-			writeStatus(w, columns{wide: wide}, s)
-		}
-		switch {
-		case s.Group != nil:
-			writeGroup(w, columns{wide: wide}, s)
-			r.writeSilentNodes(w)
-		case s.isJob && !s.LastRun.IsRunning: // No node should have the lease of an idle job.
-			r.writeSilentNodes(w)
-		default:
-			writeNodes(w, s.Nodes)
-		}
-	})
-}
-
-func (r *reader) showList(cmd *cobra.Command, o output, namespace string) error {
-	ctx := cmd.Context()
-	found, complete, err := r.find(ctx, namespace, maxScanTime)
-	if err != nil {
-		return err
-	}
-	sorted := slices.SortedFunc(maps.Keys(found), scan.Compare)
-	list, err := r.readAll(ctx, slices.DeleteFunc(sorted, func(n scan.Name) bool { return found[n] == scan.Group }))
-	if err != nil {
-		return err
-	}
-	list = slices.DeleteFunc(list, func(s electionStatus) bool { return s.isForgotten || s.isUnknown() && found[s.name()] == scan.Control })
-	if !complete {
-		fmt.Fprintf(cmd.ErrOrStderr(), "redlock: there may be more elections than these %d: name the one that you want to see\n", len(list))
-	}
-	return o.write(cmd.OutOrStdout(), list, func(w io.Writer, wide bool) {
-		rows := r.inGroups(ctx, list, found)
-		writeStatus(w, columns{namespace == scan.All, wide}, rows...)
-		if len(rows) == 0 && complete {
-			fmt.Fprint(w, line(r.describeElsewhere(ctx)))
-		}
-		r.writeSilentNodes(w)
-	})
+	return status.NewReader(ctx, c)
 }

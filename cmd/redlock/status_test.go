@@ -9,6 +9,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
@@ -72,15 +73,6 @@ func TestStatusListsTheElectionsOfANamespace(t *testing.T) {
 	if list := succeed(t, "status", "-n", "empty", "--redis", addr, "-o", "json"); list != "[]\n" {
 		t.Errorf("a namespace without elections has %s", list)
 	}
-
-	g, err := prepared(t, "--redis", addr)
-	must.Succeed(t, err)
-	r, err := g.openReader(t.Context())
-	must.Succeed(t, err)
-	defer r.close()
-	if list, complete, err := r.find(t.Context(), "ns", 0); len(list) != 0 || complete || err != nil {
-		t.Errorf("without time to scan: %v, complete %v, %v", list, complete, err)
-	}
 }
 
 func TestTextFromRedisCannotControlTheTerminal(t *testing.T) {
@@ -91,7 +83,7 @@ func TestTextFromRedisCannotControlTheTerminal(t *testing.T) {
 	if table := succeed(t, "status", name, "--redis", addr); !strings.Contains(table, "  "+shown+"  1 ") {
 		t.Errorf("the table is %q", table)
 	}
-	wantFailure(t, []string{"step-down", name, "--redis", addr, "--wait", "0s"}, exitFailure, shown[:1])
+	wantFailure(t, []string{"step-down", name, "--redis", addr, "--wait", "0s"}, exit.Failure, shown[:1])
 	var text strings.Builder
 	must.Succeed(t, showText(&text, change{Identity: forged, Epoch: 7, Advertised: "\x1b]0;c\a"}))
 	if _, got, _ := strings.Cut(text.String(), "  "); got != shown+" leads, epoch 7, advertises \ufffd]0;c\ufffd\n" {
@@ -138,7 +130,7 @@ func TestStatusNamesTheSilentNodeOfThree(t *testing.T) {
 	}
 
 	servers[1].Kill()
-	wantFailure(t, args, exitUnreachable, servers[1].Addr(), servers[2].Addr())
+	wantFailure(t, args, exit.Unreachable, servers[1].Addr(), servers[2].Addr())
 }
 
 func TestKeyOfAnotherKindIsRefused(t *testing.T) {
@@ -146,26 +138,14 @@ func TestKeyOfAnotherKindIsRefused(t *testing.T) {
 	must.Succeed(t, s.Client().HSet(t.Context(), "{/hash}:lease", "a", "b").Err())
 	must.Succeed(t, s.Client().Set(t.Context(), "{/lock}:lease", strings.Repeat("0a", 20), time.Hour).Err()) // as other Redlock clients do
 	for _, command := range []string{"status", "step-down"} {
-		wantFailure(t, []string{command, "hash", "--redis", s.Addr()}, exitNoElection, "{/hash}:lease", "not an election")
-		wantFailure(t, []string{command, "lock", "--redis", s.Addr()}, exitNoElection, "{/lock}:lease", "not an election")
+		wantFailure(t, []string{command, "hash", "--redis", s.Addr()}, exit.NoElection, "{/hash}:lease", "not an election")
+		wantFailure(t, []string{command, "lock", "--redis", s.Addr()}, exit.NoElection, "{/lock}:lease", "not an election")
 	}
 	for _, args := range []string{"watch hash", "sidecar hash --listen 127.0.0.1:0", "run hash -- true"} { // which would wait forever
 		args := strings.Fields(args)
-		wantFailure(t, slices.Insert(args, 2, "--redis", s.Addr()), exitNoElection, "{/hash}:lease", "not an election")
+		wantFailure(t, slices.Insert(args, 2, "--redis", s.Addr()), exit.NoElection, "{/hash}:lease", "not an election")
 	}
 	if list := succeed(t, "status", "--redis", s.Addr()); !strings.Contains(list, "lock  unknown") || !strings.Contains(list, "hash  unknown") {
 		t.Errorf("the list is\n%s", list)
-	}
-}
-
-func TestRenewalsMissed(t *testing.T) {
-	const lease = 15 * time.Second
-	for left, want := range map[time.Duration]int{15e9: 0, 13e9: 0, 12.6e9: 0, 12.4e9: 1, 10e9: 2, 0: 7, 20e9: 0} {
-		if got := renewalsMissed(lease, left, 2*time.Second); got != want {
-			t.Errorf("with %v left: %d, want %d", left, got, want)
-		}
-	}
-	if renewalsMissed(0, time.Second, 0) != 0 {
-		t.Error("a lease of unknown duration has missed some")
 	}
 }

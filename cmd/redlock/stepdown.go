@@ -9,6 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/output"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/settings"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/status"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -49,20 +53,20 @@ The Redis user must be allowed to write the lease.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completeName,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkName("--to", to); err != nil {
-				return usageError(err)
+			if err := settings.CheckName("--to", to); err != nil {
+				return exit.UsageError(err)
 			}
 			r, err := g.openReader(cmd.Context())
 			if err != nil {
 				return err
 			}
-			defer r.close()
+			defer r.Close()
 			n := g.find(cmd.Context(), r.Connection, args[0])
-			leader, err := r.read(cmd.Context(), n.Namespace, n.Name)
+			leader, err := r.Read(cmd.Context(), n.Namespace, n.Name)
 			if err != nil {
 				return err
 			}
-			if leader.isJob && !r.isHeldByCommand(cmd.Context(), leader) {
+			if leader.IsJob() && !isHeldByCommand(cmd.Context(), r, leader) {
 				return errNoLeader(leader)
 			}
 			if leader.Identity == "" && leader.KubernetesLease.Decides() {
@@ -70,7 +74,7 @@ The Redis user must be allowed to write the lease.`,
 			}
 			isWanted := func(identity string) bool { return to != "" && strings.HasPrefix(identity+"_", to+"_") }
 			if isWanted(leader.Identity) {
-				fmt.Fprint(cmd.OutOrStdout(), line(leader.Identity+" leads already"))
+				fmt.Fprint(cmd.OutOrStdout(), output.Line(leader.Identity+" leads already"))
 				return nil
 			}
 			vacancy := successorWait
@@ -79,7 +83,7 @@ The Redis user must be allowed to write the lease.`,
 			}
 			switch err := election.RequestHandover(cmd.Context(), r.Manager, n.Namespace, n.Name, to); {
 			case errors.Is(err, redlock.ErrBareLease):
-				return exitError{err, exitNoElection}
+				return exit.WithCode(exit.NoElection, err)
 			case err != nil:
 				return err
 			}
@@ -98,14 +102,14 @@ The Redis user must be allowed to write the lease.`,
 			}
 			switch {
 			case next.Identity == "" && leader.KubernetesLease.Decides():
-				fmt.Fprint(cmd.OutOrStdout(), line(leader.Identity+" has left Redis; "+leader.KubernetesLease.Hint()))
+				fmt.Fprint(cmd.OutOrStdout(), output.Line(leader.Identity+" has left Redis; "+leader.KubernetesLease.Hint()))
 			case next.Identity == "":
-				fmt.Fprint(cmd.OutOrStdout(), line(leader.Identity+" has stepped down; nobody leads"))
+				fmt.Fprint(cmd.OutOrStdout(), output.Line(leader.Identity+" has stepped down; nobody leads"))
 			default:
-				fmt.Fprint(cmd.OutOrStdout(), line(fmt.Sprintf("%s has stepped down; %s leads, epoch %d", leader.Identity, next.Identity, next.Epoch)))
+				fmt.Fprint(cmd.OutOrStdout(), output.Line(fmt.Sprintf("%s has stepped down; %s leads, epoch %d", leader.Identity, next.Identity, next.Epoch)))
 			}
 			if !isWanted(next.Identity) && willTakeBack(leader, next) {
-				fmt.Fprint(cmd.OutOrStdout(), line(fmt.Sprintf(
+				fmt.Fprint(cmd.OutOrStdout(), output.Line(fmt.Sprintf(
 					"%s will take the lease back in about %v, because its priority is higher (%d against %d); name the next leader with --to to prevent that",
 					leader.Identity, leader.Lease, leader.Priority, next.Priority)))
 			}
@@ -121,7 +125,7 @@ The Redis user must be allowed to write the lease.`,
 }
 
 // isHeldByCommand reports whether redlock run --once has the lease of a job, and so can step down. Jobs in Go have another counter.
-func (r *reader) isHeldByCommand(ctx context.Context, s electionStatus) bool {
+func isHeldByCommand(ctx context.Context, r *status.Reader, s status.Election) bool {
 	if s.Identity == "" {
 		return false
 	}
@@ -133,7 +137,7 @@ func (r *reader) isHeldByCommand(ctx context.Context, s electionStatus) bool {
 }
 
 // errNoLeader is the answer of step-down for a job.
-func errNoLeader(s electionStatus) error {
+func errNoLeader(s status.Election) error {
 	remedy := "to keep it from running, stop its scheduler, because redlock suspend works only for jobs of the Go package cronjob"
 	if s.LastRun.IsScheduled() {
 		remedy = "redlock stop ends its run, and redlock suspend keeps it from running"
@@ -142,13 +146,13 @@ func errNoLeader(s electionStatus) error {
 }
 
 // willTakeBack reports whether the old leader outranks the next one by its priority.
-func willTakeBack(old electionStatus, next election.Leader) bool {
+func willTakeBack(old status.Election, next election.Leader) bool {
 	return next.Identity != "" && !next.Pinned && !old.Unable && old.Priority > next.Priority
 }
 
 // awaitHandover returns the next leader after old, or a zero Leader if nobody leads for vacancy. It returns the error of
 // ctx if that ends first.
-func awaitHandover(ctx context.Context, changes <-chan election.Leader, old electionStatus, vacancy time.Duration) (next election.Leader, err error) {
+func awaitHandover(ctx context.Context, changes <-chan election.Leader, old status.Election, vacancy time.Duration) (next election.Leader, err error) {
 	var vacant <-chan time.Time
 	for {
 		select {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
@@ -17,12 +18,12 @@ func TestStepDownHandsOver(t *testing.T) {
 	if out := succeed(t, args...); !strings.HasPrefix(out, "first has stepped down; ") {
 		t.Errorf("%q", out)
 	}
-	wantFailure(t, []string{"step-down", redistest.Key(t), "--redis", addr}, exitFailure, "nobody leads")
+	wantFailure(t, []string{"step-down", redistest.Key(t), "--redis", addr}, exit.Failure, "nobody leads")
 }
 
 func TestCommandThatASignalEndsSaysNothing(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
-	cancel(exitStatus(128 + 15))
+	cancel(exit.Status(128 + 15))
 	var stderr strings.Builder
 	if code := execute(ctx, nil, []string{"step-down", "job", "--redis", redistest.Single(t)}, io.Discard, &stderr); code != 128+15 || stderr.String() != "" {
 		t.Errorf("exit code %d: %s", code, stderr.String())

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/cronjob"
 )
 
@@ -57,9 +58,9 @@ func TestStopSaysThatAnotherSchedulerHasTheRun(t *testing.T) {
 			j.endScheduler()
 			time.Sleep(1200 * time.Millisecond) // more than half of the way to the short tick
 			j.enterAsModule()
-			wantFailure(t, j.args("stop"), exitFailure, "goes on, because robfig/cron", "end it in that program\n")
+			wantFailure(t, j.args("stop"), exit.Failure, "goes on, because robfig/cron", "end it in that program\n")
 			j.want("trigger", `^job is triggered`)
-			wantFailure(t, j.args("stop"), exitFailure, "goes on", "its trigger is withdrawn")
+			wantFailure(t, j.args("stop"), exit.Failure, "goes on", "its trigger is withdrawn")
 			j.want("status", jobsHeader+`job +running(, suspended)?  `)
 		})
 	}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/runner"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/ui"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/web"
 )
@@ -30,25 +32,26 @@ keeps the header Host, as an Ingress does, give the page's host name to --allow-
 		Example: `  redlock ui -n prod
   redlock ui -n prod billing nightly --listen 127.0.0.1:9000
   redlock ui -A --listen :8080 --allow-host redlock.example.com`,
+		Annotations: traits(isConfigurable),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			hosts, err := web.ParseHosts(allowed)
 			if err != nil {
-				return usageError(fmt.Errorf("--allow-host %w", err))
+				return exit.UsageError(fmt.Errorf("--allow-host %w", err))
 			}
 			c, err := g.redis.OpenWithoutPing(g.log) // The page says which nodes do not answer.
 			if err != nil {
-				return usageError(err)
+				return exit.UsageError(err)
 			}
 			defer c.Close()
 			u, err := ui.New(ui.Config{Manager: c.Manager, Nodes: c.Nodes, Namespace: g.namespace, Names: args, AllNamespaces: all, Hosts: hosts})
 			if err != nil {
-				return usageError(err)
+				return exit.UsageError(err)
 			}
 			l, err := net.Listen("tcp", listen)
 			if err != nil {
 				return fmt.Errorf("--listen is %q: %w", listen, err)
 			}
-			defer reapInContainer()()
+			defer runner.ReapInContainer()()
 			g.log.Info("Serving", "address", l.Addr().String())
 			return u.Run(cmd.Context(), l)
 		},

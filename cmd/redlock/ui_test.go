@@ -9,13 +9,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
 func TestUIServesItsPage(t *testing.T) {
-	wantFailure(t, []string{"ui", "a{b"}, exitUsage, `Name is "a{b"`)
-	wantFailure(t, []string{"ui", "-n", "a/b"}, exitUsage, `Namespace is "a/b"`)
+	wantFailure(t, []string{"ui", "a{b"}, exit.Usage, `Name is "a{b"`)
+	wantFailure(t, []string{"ui", "-n", "a/b"}, exit.Usage, `Namespace is "a/b"`)
 
 	url, interrupt := serve(t, "ui", "--redis", redistest.Single(t))
 	defer http.DefaultClient.CloseIdleConnections()
@@ -28,7 +29,7 @@ func TestUIServesItsPage(t *testing.T) {
 	if resp.StatusCode != http.StatusOK || !strings.Contains(string(body), "<h1>Elections</h1>") {
 		t.Errorf("GET / answers %s\n%s", resp.Status, body)
 	}
-	if code := interrupt(); code != exitOK {
+	if code := interrupt(); code != exit.OK {
 		t.Errorf("interrupted: exit code %d", code)
 	}
 }
@@ -36,7 +37,7 @@ func TestUIServesItsPage(t *testing.T) {
 func TestUIBehindAProxyServesOnlyTheAllowedHosts(t *testing.T) {
 	redis := "--redis=" + redistest.Single(t)
 	for _, bad := range []string{"https://redlock.example.com", "*.example.com", "redlock.example.com/ui", "--listen"} {
-		wantFailure(t, []string{"ui", redis, "--allow-host", bad}, exitUsage, "--allow-host is \""+bad)
+		wantFailure(t, []string{"ui", redis, "--allow-host", bad}, exit.Usage, "--allow-host is \""+bad)
 	}
 	hosts := []string{"localhost", "redlock.example.com", "Redlock.example.com:8443", "second.example", "a.redlock.example.com", "other.example"}
 	for flag, served := range map[string]int{"--allow-host=": 1, "--allow-host=REDLOCK.example.com, second.example:443": 4} {

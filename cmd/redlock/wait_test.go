@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
@@ -31,12 +32,12 @@ func TestOnceSaysWhatItWaitsForAndGivesUp(t *testing.T) {
 	s := redistest.Start(t)
 	s.Client().Set(t.Context(), "{/hung}:lease", strings.Repeat("0", 40)+`:1:{"holderIdentity":"web-1","acquireTime":"2020-06-15T03:00:00Z"}`, time.Hour)
 	c := start(t, "", "run", "hung", "--redis", s.Addr(), "--once", "--wait=5s", "--", "true")
-	if code := c.code(); code != exitNotAcquired || !strings.Contains(c.stderr.String(), "waiting for web-1, which has run hung since 2020-06") {
+	if code := c.code(); code != exit.NotAcquired || !strings.Contains(c.stderr.String(), "waiting for web-1, which has run hung since 2020-06") {
 		t.Errorf("behind a hung run: exit code %d: %s", code, c.stderr.String())
 	}
 	s.Client().ConfigSet(t.Context(), "maxmemory", "1")
 	c = start(t, "", "run", "job", "--redis", s.Addr(), "--once", "--lease-duration=1s", "--", "true")
-	if code := c.code(); code != exitUnreachable || !strings.Contains(c.stderr.String(), "OOM") {
+	if code := c.code(); code != exit.Unreachable || !strings.Contains(c.stderr.String(), "OOM") {
 		t.Errorf("on a full Redis: exit code %d: %s", code, c.stderr.String())
 	}
 }

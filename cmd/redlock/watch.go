@@ -1,15 +1,17 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/orlease"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/output"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/status"
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -34,9 +36,9 @@ redlock status.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completeName,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			show, ok := map[string]func(io.Writer, change) error{"text": showText, "json": showJSON}[format]
+			show, ok := map[string]func(io.Writer, change) error{"text": showText, "json": output.WriteJSONLine[change]}[format]
 			if !ok {
-				return usageError(fmt.Errorf("--output is %q: it can be text or json", format))
+				return exit.UsageError(fmt.Errorf("--output is %q: it can be text or json", format))
 			}
 			c, n, err := g.openFor(cmd.Context(), args[0])
 			if err != nil {
@@ -44,12 +46,12 @@ redlock status.`,
 			}
 			defer c.Close()
 			keys := n.Keys()
-			if err := refuseOtherType(cmd.Context(), c.Manager, keys); err != nil {
+			if err := status.RefuseOtherType(cmd.Context(), c.Manager, keys); err != nil {
 				return err
 			}
 			// An unknown name gives only a note, because the election or job may still begin.
 			if kind, err := job.KindOf(cmd.Context(), c.Manager, keys); err == nil && kind == 0 {
-				fmt.Fprint(cmd.ErrOrStderr(), unknownNameLine(n.Namespace, n.Name))
+				fmt.Fprint(cmd.ErrOrStderr(), status.UnknownNameLine(n.Namespace, n.Name))
 			}
 			w := watcher{manager: c.Manager, keys: keys, name: n}
 			return w.follow(cmd.Context(), func(next change) error { return show(cmd.OutOrStdout(), next) })
@@ -79,14 +81,12 @@ type change struct {
 	isJob bool
 }
 
-func showJSON(w io.Writer, c change) error { return json.NewEncoder(escaping{w}).Encode(c) }
-
 func showText(w io.Writer, c change) error {
 	describe := c.describeLeader
 	if c.isJob {
 		describe = c.describeRun
 	}
-	_, err := fmt.Fprint(w, line(c.Time.Format(time.DateTime)+"  "+describe()))
+	_, err := fmt.Fprint(w, output.Line(c.Time.Format(time.DateTime)+"  "+describe()))
 	return err
 }
 
@@ -101,7 +101,7 @@ func (c change) describeLeader() string {
 	if c.Epoch > 0 {
 		text += fmt.Sprintf(", epoch %d", c.Epoch)
 	}
-	if rank := describeRank(c.Rank); rank != "" {
+	if rank := status.DescribeRank(c.Rank); rank != "" {
 		text += ", " + rank
 	}
 	if c.Advertised != "" {
@@ -122,7 +122,7 @@ func (c change) describeRun() string {
 	case last == nil || last.Outcome == "":
 		return "not running"
 	case last.Error != "":
-		return fmt.Sprintf("not running (last run on %s: %s: %s)", last.Identity, last.LastOutcome(), joinLines(last.Error))
+		return fmt.Sprintf("not running (last run on %s: %s: %s)", last.Identity, last.LastOutcome(), output.JoinLines(last.Error))
 	default:
 		return fmt.Sprintf("not running (last run on %s: %s)", last.Identity, last.LastOutcome())
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"k8s.io/client-go/tools/leaderelection"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -92,7 +93,7 @@ func TestWatchShowsEveryChange(t *testing.T) {
 	if text, c := next(); text != "second leads, epoch 2" || c.Identity != "second" || c.Epoch != 2 {
 		t.Errorf("then: %q, %+v", text, c)
 	}
-	if a, b := interruptTexts(), interruptObjects(); a != exitOK || b != exitOK {
+	if a, b := interruptTexts(), interruptObjects(); a != exit.OK || b != exit.OK {
 		t.Errorf("interrupted: exit codes %d and %d", a, b)
 	}
 }

@@ -50,3 +50,7 @@ func termOf(last *runs.Summary) redlock.Term {
 	}
 	return t
 }
+
+// IsRedlockRun reports whether redlock run holds the lease of a job. The command takes the lease through an election, and every
+// election sets Ranked. A job in Go never sets Ranked. So the leader of an election with the job's name looks like redlock run too.
+func IsRedlockRun(h candidate.Holder) bool { return h.Ranked }
