@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/output"
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/settings"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/status"
 	"github.com/ndyakov/go-redlock/election"
@@ -22,8 +24,7 @@ import (
 const successorWait = 2 * time.Second
 
 func newStepDownCommand(g *globals) *cobra.Command {
-	var maxWait time.Duration
-	var to string
+	var h handover
 	cmd := &cobra.Command{
 		Use:   "step-down NAME",
 		Short: "Ask the leader to step down, and wait until it has",
@@ -53,7 +54,7 @@ The Redis user must be allowed to write the lease.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completeName,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := settings.CheckName("--to", to); err != nil {
+			if err := settings.CheckName("--to", h.to); err != nil {
 				return exit.UsageError(err)
 			}
 			r, err := g.openReader(cmd.Context())
@@ -61,79 +62,88 @@ The Redis user must be allowed to write the lease.`,
 				return err
 			}
 			defer r.Close()
-			n := g.find(cmd.Context(), r.Connection, args[0])
-			leader, err := r.Read(cmd.Context(), n.Namespace, n.Name)
-			if err != nil {
-				return err
-			}
-			if leader.IsJob() && !isHeldByCommand(cmd.Context(), r, leader) {
-				return errNoLeader(leader)
-			}
-			if leader.Identity == "" && leader.KubernetesLease.Decides() {
-				return fmt.Errorf("%s has no leader in Redis that could be asked, so delete the leader's Pod instead; %s", leader.Name, leader.KubernetesLease.Hint())
-			}
-			isWanted := func(identity string) bool { return to != "" && strings.HasPrefix(identity+"_", to+"_") }
-			if isWanted(leader.Identity) {
-				fmt.Fprint(cmd.OutOrStdout(), output.Line(leader.Identity+" leads already"))
-				return nil
-			}
-			vacancy := successorWait
-			if to != "" {
-				vacancy += time.Duration(leader.Lease) * 2 / 3 // The wait covers the reservation, and the next attempt of the others.
-			}
-			switch err := election.RequestHandover(cmd.Context(), r.Manager, n.Namespace, n.Name, to); {
-			case errors.Is(err, redlock.ErrBareLease):
-				return exit.WithCode(exit.NoElection, err)
-			case err != nil:
-				return err
-			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), maxWait)
-			defer cancel()
-			next, err := awaitHandover(ctx, election.Watch(ctx, r.Manager, n.Namespace, n.Name), leader, vacancy)
-			if errors.Is(err, context.DeadlineExceeded) {
-				return fmt.Errorf("%s still leads after %v: its work has not ended, or its version cannot be asked to step down",
-					leader.Identity, maxWait)
-			}
-			if err == nil && next.Identity == "" { // Watch also reports nobody when it has lost Redis.
-				_, err = candidate.Read(cmd.Context(), r.Manager, n.Keys())
-			}
-			if err != nil {
-				return err
-			}
-			switch {
-			case next.Identity == "" && leader.KubernetesLease.Decides():
-				fmt.Fprint(cmd.OutOrStdout(), output.Line(leader.Identity+" has left Redis; "+leader.KubernetesLease.Hint()))
-			case next.Identity == "":
-				fmt.Fprint(cmd.OutOrStdout(), output.Line(leader.Identity+" has stepped down; nobody leads"))
-			default:
-				fmt.Fprint(cmd.OutOrStdout(), output.Line(fmt.Sprintf("%s has stepped down; %s leads, epoch %d", leader.Identity, next.Identity, next.Epoch)))
-			}
-			if !isWanted(next.Identity) && willTakeBack(leader, next) {
-				fmt.Fprint(cmd.OutOrStdout(), output.Line(fmt.Sprintf(
-					"%s will take the lease back in about %v, because its priority is higher (%d against %d); name the next leader with --to to prevent that",
-					leader.Identity, leader.Lease, leader.Priority, next.Priority)))
-			}
-			if to != "" && !isWanted(next.Identity) {
-				return fmt.Errorf("--to is %q, and no such candidate has come in time, so anybody could lead: check that it runs and is healthy", to)
-			}
-			return nil
+			return h.run(cmd.Context(), r, g.find(cmd.Context(), r.Connection, args[0]), cmd.OutOrStdout())
 		},
 	}
-	cmd.Flags().StringVar(&to, "to", "", "`host` or identity of the next leader; if it does not come within 0.3 lease durations, anybody may lead")
-	cmd.Flags().DurationVar(&maxWait, "wait", time.Minute, "how long to wait for the leader's work to end")
+	cmd.Flags().StringVar(&h.to, "to", "", "`host` or identity of the next leader; if it does not come within 0.3 lease durations, anybody may lead")
+	cmd.Flags().DurationVar(&h.maxWait, "wait", time.Minute, "how long to wait for the leader's work to end")
 	return cmd
 }
 
-// isHeldByCommand reports whether redlock run --once has the lease of a job, and so can step down. Jobs in Go have another counter.
-func isHeldByCommand(ctx context.Context, r *status.Reader, s status.Election) bool {
-	if s.Identity == "" {
-		return false
+// handover has the flags of step-down.
+type handover struct {
+	to      string
+	maxWait time.Duration
+}
+
+func (h handover) isWanted(identity string) bool {
+	return h.to != "" && strings.HasPrefix(identity+"_", h.to+"_")
+}
+
+func (h handover) run(ctx context.Context, r *status.Reader, n scan.Name, w io.Writer) error {
+	leader, err := r.Read(ctx, n.Namespace, n.Name)
+	switch {
+	case err != nil:
+		return err
+	case !leader.CanStepDown():
+		return errNoLeader(leader)
+	case leader.Identity == "" && leader.KubernetesLease.Decides():
+		return fmt.Errorf("%s has no leader in Redis that could be asked, so delete the leader's Pod instead; %s",
+			leader.Name, leader.KubernetesLease.Hint())
+	case h.isWanted(leader.Identity):
+		fmt.Fprint(w, output.Line(leader.Identity+" leads already"))
+		return nil
 	}
-	epoch, err := r.Manager.LastToken(ctx, candidate.KeysOf(s.Namespace, s.Name).Epoch)
+	next, err := h.request(ctx, r.Manager, n, leader)
 	if err != nil {
-		return !s.LastRun.IsScheduled()
+		return err
 	}
-	return epoch >= s.Epoch
+	h.writeResult(w, leader, next)
+	if h.to != "" && !h.isWanted(next.Identity) {
+		return fmt.Errorf("--to is %q, and no such candidate has come in time, so anybody could lead: check that it runs and is healthy", h.to)
+	}
+	return nil
+}
+
+// request asks the leader to step down. It returns the next leader, or a zero Leader if there is none.
+func (h handover) request(ctx context.Context, m *redlock.Manager, n scan.Name, leader status.Election) (election.Leader, error) {
+	switch err := election.RequestHandover(ctx, m, n.Namespace, n.Name, h.to); {
+	case errors.Is(err, redlock.ErrBareLease):
+		return election.Leader{}, exit.WithCode(exit.NoElection, err)
+	case err != nil:
+		return election.Leader{}, err
+	}
+	vacancy := successorWait
+	if h.to != "" {
+		vacancy += time.Duration(leader.Lease) * 2 / 3 // The wait covers the reservation, and the next attempt of the others.
+	}
+	waiting, cancel := context.WithTimeout(ctx, h.maxWait)
+	defer cancel()
+	next, err := awaitHandover(waiting, election.Watch(waiting, m, n.Namespace, n.Name), leader, vacancy)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return next, fmt.Errorf("%s still leads after %v: its work has not ended, or its version cannot be asked to step down",
+			leader.Identity, h.maxWait)
+	}
+	if err == nil && next.Identity == "" { // Watch also reports no leader when it has lost Redis.
+		_, err = candidate.Read(ctx, m, n.Keys())
+	}
+	return next, err
+}
+
+func (h handover) writeResult(w io.Writer, old status.Election, next election.Leader) {
+	switch {
+	case next.Identity == "" && old.KubernetesLease.Decides():
+		fmt.Fprint(w, output.Line(old.Identity+" has left Redis; "+old.KubernetesLease.Hint()))
+	case next.Identity == "":
+		fmt.Fprint(w, output.Line(old.Identity+" has stepped down; nobody leads"))
+	default:
+		fmt.Fprint(w, output.Line(fmt.Sprintf("%s has stepped down; %s leads, epoch %d", old.Identity, next.Identity, next.Epoch)))
+	}
+	if !h.isWanted(next.Identity) && willTakeBack(old, next) {
+		fmt.Fprint(w, output.Line(fmt.Sprintf(
+			"%s will take the lease back in about %v, because its priority is higher (%d against %d); name the next leader with --to to prevent that",
+			old.Identity, old.Lease, old.Priority, next.Priority)))
+	}
 }
 
 // errNoLeader is the answer of step-down for a job.

@@ -41,7 +41,7 @@ func (t target) explainBusyLease(ctx context.Context) string {
 		t = now
 	}
 	switch kind, _ := job.KindOf(ctx, t.manager, t.keys); {
-	case t.isRunning() && job.IsRedlockRun(t.holder):
+	case t.isRunning() && t.isRedlockRun:
 		return "it is running on " + t.last.Identity + ": wait until that run has ended, or end it with redlock step-down"
 	case t.isRunByAnother():
 		return "it is running on " + t.last.Identity + ": wait until that run has ended"

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ndyakov/go-redlock/cmd/redlock/internal/job"
 	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
@@ -43,11 +42,11 @@ func Stop(ctx context.Context, t target) (string, error) {
 // isRunByAnother reports whether a scheduler other than package cronjob has begun the run in progress. Between two ticks, such a run is
 // marked Unscheduled. Another scheduler's run of a due tick clears ScheduledAt instead.
 func (t target) isRunByAnother() bool {
-	return t.isRunning() && (t.last.Unscheduled || job.IsRedlockRun(t.holder) || t.record.ScheduledAt.IsZero())
+	return t.isRunning() && (t.last.Unscheduled || t.isRedlockRun || t.record.ScheduledAt.IsZero())
 }
 
 func (t target) explainOtherRunner() string {
-	if job.IsRedlockRun(t.holder) {
+	if t.isRedlockRun {
 		return "redlock run --once has begun it, which obeys no requests: end it with redlock step-down"
 	}
 	return "robfig/cron, gocron or an earlier release has begun it, which obeys no requests: end it in that program"

@@ -36,11 +36,14 @@ type target struct {
 	record  runs.LastRun // record is the last run as Redis stores it.
 	last    runs.LastRun // last is record with the runs.Preview applied.
 	control runs.Control
+
+	isRedlockRun bool // The holder is redlock run.
 }
 
 func (t *target) read(ctx context.Context) error {
 	m := t.manager
 	t.holder, _ = candidate.Read(ctx, m, t.keys) // The holder only makes the answer more precise, so an error does not matter.
+	t.isRedlockRun = job.IsRedlockRun(ctx, m, t.keys, t.holder)
 	s, err := runs.ReadState(ctx, m, t.keys)
 	t.record, t.last, t.control = s.Record, s.Shown(), s.Requests()
 	if candidate.IsNoPermission(err) {
@@ -74,7 +77,7 @@ func (t target) checkObeys(ctx context.Context) error {
 	if err := t.checkIsJob(ctx); err != nil || t.last.IsScheduled() {
 		return err
 	}
-	if t.last.ExitCode != nil || job.IsRedlockRun(t.holder) {
+	if t.last.ExitCode != nil || t.isRedlockRun {
 		return fmt.Errorf("%s is a job of redlock run --once, which obeys no requests: change its crontab, or start it by hand", t.name)
 	}
 	return fmt.Errorf("%s obeys no requests, because robfig/cron, gocron or an earlier release runs it: use its own scheduler, "+

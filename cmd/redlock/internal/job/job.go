@@ -51,6 +51,19 @@ func termOf(last *runs.Summary) redlock.Term {
 	return t
 }
 
-// IsRedlockRun reports whether redlock run holds the lease of a job. The command takes the lease through an election, and every
-// election sets Ranked. A job in Go never sets Ranked. So the leader of an election with the job's name looks like redlock run too.
-func IsRedlockRun(h candidate.Holder) bool { return h.Ranked }
+// IsRedlockRun reports whether redlock run holds the lease of a job. The command takes the lease through an election, so the leader of an
+// election with the job's name looks like redlock run too.
+func IsRedlockRun(ctx context.Context, m *redlock.Manager, keys candidate.Keys, h candidate.Holder) bool {
+	if !h.Held() {
+		return false
+	}
+	if h.Ranked { // Every election since stored format 6 sets this, and no job in Go does.
+		return true
+	}
+	// Elections count in Epoch, and jobs in Go count in Fence. A counter that cannot be read counts as 0.
+	hasReached := func(counter string) bool {
+		last, _ := m.LastToken(ctx, counter)
+		return last >= h.Epoch
+	}
+	return hasReached(keys.Epoch) && !hasReached(keys.Fence)
+}

@@ -46,8 +46,9 @@ type Election struct {
 
 	candidate.Rank // The rank is the leader's.
 
-	isJob       bool // The name is a job and not also an election: see job.Is.
-	isForgotten bool // Redis has only the keys that a forgotten job leaves: see job.IsForgotten.
+	isJob        bool // The name is a job and not also an election: see job.Is.
+	isRedlockRun bool // The name is a job, and redlock run holds its lease.
+	isForgotten  bool // Redis has only the keys that a forgotten job leaves: see job.IsForgotten.
 }
 
 // leaseOnNode is the state of the lease on one node.
@@ -147,6 +148,7 @@ func (r *Reader) Read(ctx context.Context, namespace, name string) (Election, er
 		}
 	}
 	s.isJob = job.Is(s.LastRun, h)
+	s.isRedlockRun = s.isJob && job.IsRedlockRun(ctx, r.Manager, keys, h)
 	if h.IsCopy || !h.Held() && !s.isJob {
 		s.KubernetesLease = orlease.Read(ctx, r.Manager, s.name())
 	}
@@ -155,8 +157,8 @@ func (r *Reader) Read(ctx context.Context, namespace, name string) (Election, er
 	return s, err
 }
 
-// IsJob reports whether the name is a job, and not also an election.
-func (s Election) IsJob() bool { return s.isJob }
+// CanStepDown is false for a job, unless redlock run is running it.
+func (s Election) CanStepDown() bool { return !s.isJob || s.isRedlockRun }
 
 // isUnknown reports whether the name has no lease on any node, no epoch, no job and no members.
 func (s Election) isUnknown() bool {
@@ -183,7 +185,7 @@ func (s Election) renewalPeriod(h candidate.Holder) time.Duration {
 	switch {
 	case s.isJob && !s.LastRun.IsRunning: // The lease may outlast a run because of MinHold.
 		return 0
-	case s.isJob && !job.IsRedlockRun(h):
+	case s.isJob && !s.isRedlockRun:
 		return h.LeaseDuration() / 3
 	default:
 		return candidate.ProportionalRetryPeriod(h.LeaseDuration())
