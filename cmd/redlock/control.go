@@ -13,17 +13,17 @@ import (
 const controlHelp = `
 
 This works for jobs of the Go package cronjob, on all their replicas. Jobs of redlock run --once,
-of robfig/cron and of gocron do not obey it, nor do replicas of earlier releases. The Redis user
-needs the rights to the keys {NAMESPACE/NAME}*.`
+of robfig/cron and of gocron ignore it, and so do replicas of earlier releases. The Redis user
+needs access to the keys {NAMESPACE/NAME}*.`
 
 func newSuspendCommand(g *globals) *cobra.Command {
 	return g.withJob(control.Suspend, &cobra.Command{
 		Use:   "suspend NAME",
-		Short: "Let a job skip its ticks until it is resumed",
-		Long: `Let a job skip its ticks until redlock resume. They do not count as missed. A run that has
-begun ends normally, unless redlock stop ends it. Redis keeps the suspension, so it outlasts a
-deployment. It is no error if the job is suspended already. The exit code is 1 for an unknown
-name, an election, and a job that does not obey.` + controlHelp,
+		Short: "Skip a job's ticks until it is resumed",
+		Long: `Skip a job's ticks until redlock resume. They do not count as missed. A run in progress
+finishes normally, unless redlock stop cancels it. Redis stores the suspension, so it survives a
+deployment. Suspending a suspended job is not an error. The exit code is 1 for an unknown name,
+an election, or a job that would ignore the request.` + controlHelp,
 		Example: `  redlock suspend invoices -n billing`,
 	})
 }
@@ -31,11 +31,11 @@ name, an election, and a job that does not obey.` + controlHelp,
 func newResumeCommand(g *globals) *cobra.Command {
 	return g.withJob(control.Resume, &cobra.Command{
 		Use:        "resume NAME",
-		Short:      "End the suspension of a job",
+		Short:      "Resume a suspended job",
 		SuggestFor: []string{"unsuspend", "unpause"},
-		Long: `End what redlock suspend has begun. The job goes on with its next tick, and catches nothing up.
-A job that its own program suspends, with Job.Suspend, stays suspended. It is no error if the job
-is not suspended.` + controlHelp,
+		Long: `Undo redlock suspend. The job continues with its next tick, and does not catch up skipped ticks.
+A job that its own program suspends, with Job.Suspend, stays suspended. Resuming a job that is
+not suspended is not an error.` + controlHelp,
 		Example: `  redlock resume invoices -n billing`,
 	})
 }
@@ -43,12 +43,12 @@ is not suspended.` + controlHelp,
 func newTriggerCommand(g *globals) *cobra.Command {
 	return g.withJob(control.Trigger, &cobra.Command{
 		Use:   "trigger NAME",
-		Short: "Let a job run now, between its ticks",
-		Long: `Let one replica run a job now, or when the run in progress has ended, even if the job is
-suspended. That moves no tick. Several triggers before the run begins give one run.
+		Short: "Run a job now, between its ticks",
+		Long: `Run a job on one replica now, or when the run in progress has finished, even if the job is
+suspended. The schedule does not change. Several triggers before the run starts result in one run.
 
 The command does not wait for the run: see redlock status or redlock history. The exit code is 1
-for an unknown name, an election, and a job that does not obey.` + controlHelp,
+for an unknown name, an election, or a job that would ignore the request.` + controlHelp,
 		Example: `  redlock trigger invoices -n billing`,
 	})
 }
@@ -56,17 +56,16 @@ for an unknown name, an election, and a job that does not obey.` + controlHelp,
 func newStopCommand(g *globals) *cobra.Command {
 	return g.withJob(control.Stop, &cobra.Command{
 		Use:   "stop NAME",
-		Short: "End the run of a job that is in progress",
-		Long: `End the run of a job that is in progress, on whichever replica. Its result is "cancelled", and it
-is neither taken over nor retried. A retry or a trigger that waits is withdrawn. Later ticks run
+		Short: "Cancel a job's run in progress",
+		Long: `Cancel a job's run in progress, on whichever replica runs it. Its result is "cancelled", and it
+is neither taken over nor retried. A pending retry or trigger is withdrawn. Later ticks run
 as usual: redlock suspend skips them.
 
-The run is told by the end of its context, and the command does not wait until it has returned:
-see redlock watch. It is no error if nothing is running. The exit code is 1 for a job or a run
-that does not obey.
+The run's context is cancelled, and this command does not wait until the run has returned:
+see redlock watch. It is not an error if nothing is running. The exit code is 1 for a job or a run
+that would ignore the request.
 
-This is not redlock step-down, which is for an election: there another candidate goes on with
-the work.` + controlHelp,
+For an election, use redlock step-down instead. Another candidate then takes over the work.` + controlHelp,
 		Example: `  redlock stop invoices -n billing`,
 	})
 }
@@ -74,15 +73,15 @@ the work.` + controlHelp,
 func newForgetCommand(g *globals) *cobra.Command {
 	return g.withJob(control.Forget, &cobra.Command{
 		Use:   "forget NAME",
-		Short: "Delete the last run, the history and the requests of a job",
-		Long: `Delete the last run, the history and the requests of a job, such as one that was removed from its
-program and is overdue ever since. A few small keys stay, so that its fencing tokens and epochs
-keep growing if the name comes back.
+		Short: "Delete a job's last run, history and requests",
+		Long: `Delete a job's last run, history and requests. Use this for a job that was removed from its
+program and has been overdue ever since. A few small keys stay, so that its fencing tokens and epochs
+keep increasing if the name is used again.
 
-A replica or a crontab that still has the job begins it anew, and a suspension has ended then.
+A replica or a crontab that still has the job starts it as a new job, without any suspension.
 
 This works for every kind of job. The exit code is 1 during a run or a lock delay, and for an
-election or an unknown name. The Redis user needs the same rights as a job in Go.`,
+election or an unknown name. The Redis user needs the same permissions as a job in Go.`,
 		Example: `  redlock forget invoices -n billing`,
 		PreRun: func(cmd *cobra.Command, _ []string) {
 			if !cmd.Flags().Changed("log-level") { // Taking the lease logs advice that is meant for candidates.

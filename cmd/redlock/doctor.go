@@ -30,21 +30,21 @@ func newDoctorCommand(g *globals) *cobra.Command {
 		Short: "Check whether Redis is set up to keep leases",
 		Long: `Check whether Redis is set up to keep leases, and say how to fix each problem.
 
-It checks the configuration, latency and clock of every node, and leads a trial term there.
+It checks the configuration, latency and clock of every node, and runs a test election there.
 It says what a restart, an eviction or a failover can do to an election, and prints the
 flags that suit this Redis. Give it the --volatile, --address-ttl and --replica-acks of your
-candidates. With a NAME it also checks whether the Redis user has the rights that
+candidates. With a NAME it also checks whether the Redis user has the permissions that
 candidates of this election need.
 
-For an operator with OrLease it says instead whether this Redis can carry the leader through an
-outage of the API server. Such an operator needs no flags. doctor recognises it once it has run
+For an operator with OrLease it says instead whether this Redis lets the leader survive an
+API server outage. Such an operator needs no flags. doctor recognises it once it has run
 with this Redis: by its NAME, or without a NAME if all elections there have OrLease.
 
 It disturbs no election and leaves no key. If it finds a problem, the exit code is 1. Notes do
 not change the exit code. It also says which checks Redis refused: a user that has only the
-rights of a candidate cannot make all of them.
+permissions of a candidate cannot run all of them.
 
-The trial term uses the scripts of the candidates, so it finds a full Redis, and a command that
+The test uses the candidates' scripts, so it detects a Redis that is out of memory, or a command that
 scripts may not call. Its keys begin with {NAMESPACE/NAME}:doctor:, or without a NAME with
 redlock:doctor:. On a Cluster it tests only one primary: with a NAME, that of the election.
 
@@ -54,8 +54,8 @@ see. doctor does not try the writes that would disturb a leader. It asks the ACL
 allowed, which needs Redis 7.
 
 doctor tries a command before it recommends it. So it offers --replica-acks only if the server
-has WAIT, and it tells a missing right from a missing command. If the address of one server leads
-to a Cluster, doctor connects again as to a Cluster. The flags that it prints then begin with the
+has WAIT, and it tells a missing permission from a missing command. If the address belongs
+to a Cluster, doctor reconnects in cluster mode. The flags that it prints then begin with the
 address that has worked.
 
 In JSON and YAML, "setup" has these "flags" and the "risk" that remains, beside "kind" and "advice".

@@ -34,15 +34,15 @@ func newEpochCommand(g *globals) *cobra.Command {
 	var floor uint64
 	cmd := &cobra.Command{
 		Use:   "epoch NAME",
-		Short: "Show or raise the counter of epochs on every node",
-		Long: `Show or raise the counter of epochs on every node, for an election or a job.
+		Short: "Show or raise the epoch counter on every node",
+		Long: `Show or raise the epoch counter on every node, for an election or a job.
 
 If Redis has lost the counter, raise it to the highest epoch that your data has seen. The next
 term gets a higher one. A counter is never lowered, and a leader keeps its term and its epoch.
 This also works for the fencing tokens of a job in Go. --raise does not wait for replicas. It
 raises both keys, :epoch and :fence. If the Redis user may write only one, it raises that and warns.
 
-The exit code is 0 only if it succeeds on every node. If a node does not answer, the exit code
+The exit code is 0 only if it succeeds on every node. If a node does not respond, the exit code
 is 69: repeat the command when the node is back. That is always safe.`,
 		Example: `  redlock epoch nightly
   redlock epoch nightly --raise 1200`,

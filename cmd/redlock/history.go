@@ -30,14 +30,14 @@ func newHistoryCommand(g *globals) *cobra.Command {
 		Long: `Show the last terms of an election, the oldest first: about 100, of the last 30 days.
 
   released        the leader stopped
-  stepped down    it was asked to, or gave way by itself
+  stepped down    it was asked to, or chose to
   outranked       it stepped down for a candidate with a higher priority
   unable to work  it stepped down for a candidate that can work
   unhealthy       its health check failed, or the program beside a sidecar was gone
-  crashed         its container has started again, and has ended the term
+  crashed         its container restarted and ended the term
   expired         it died, was paused, or could not reach Redis
   gone            the lease was deleted, or Redis lost it
-  left Redis      either of these two with OrLease, where the term may go on with its Kubernetes
+  left Redis      either of these two with OrLease, where the term may continue with its Kubernetes
                   Lease; JSON and YAML say expired or gone
   exit code 7     the command of redlock run ended by itself
 
@@ -45,7 +45,7 @@ RANK is as in redlock status. Redis keeps it for the current term only.
 
 A job has one row for each run. A run in Go has succeeded, failed, was interrupted, or was
 cancelled by redlock stop. A job that keeps no history, such as one of robfig/cron or gocron, has
-only its last run. So has a job whose Redis user, or yours, lacks the rights to the history.
+only its last run. The same applies if the job's Redis user, or yours, has no access to the history.
 
 For an unknown name the exit code is 0, and JSON and YAML print an empty list.`,
 		Example:           `  redlock history billing -n prod`,

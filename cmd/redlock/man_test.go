@@ -27,13 +27,35 @@ func TestManWritesAPageForEveryCommand(t *testing.T) {
 // TestHelpIsComplete looks at every command that is ours.
 func TestHelpIsComplete(t *testing.T) {
 	for _, c := range newRootCommand(new(globals)).Commands() {
+		if c.IsAdditionalHelpTopicCommand() {
+			if !strings.Contains(succeed(t, "--help"), c.Short) || !strings.Contains(succeed(t, "help", c.Name()), c.Long) {
+				t.Errorf("the topic %s is not listed, or not shown", c.Name())
+			}
+			continue
+		}
 		if c.Short == "" || c.Example == "" || strings.HasSuffix(c.Short, ".") {
 			t.Errorf("%s: its help is %q, and its example %q", c.Name(), c.Short, c.Example)
 		}
 		help := succeed(t, c.Name(), "--help")
-		for _, want := range []string{"Usage:", "Examples:", "Global Flags:", "Exit codes:"} {
+		for _, want := range []string{"Usage:", "Examples:", "Global Flags:", "exit-codes"} {
 			if !strings.Contains(help, want) {
 				t.Errorf("%s --help has no %q", c.Name(), want)
+			}
+		}
+	}
+}
+
+func TestFirstScreenOfHelpHasTheExamples(t *testing.T) {
+	const screen = 24
+	for args, wanted := range map[string][]string{
+		"--help":     {"redlock run importer", "Run a program:\n  run ", "Inspect:"},
+		"run --help": {"redlock run importer", "redlock run nightly --once", "redlock run migrate --no-wait"},
+	} {
+		lines := strings.SplitAfter(succeed(t, strings.Fields(args)...), "\n")
+		first := strings.Join(lines[:screen], "")
+		for _, want := range wanted {
+			if !strings.Contains(first, want) {
+				t.Errorf("the first screen of redlock %s lacks %q:\n%s", args, want, first)
 			}
 		}
 	}

@@ -17,7 +17,7 @@ func TestNoArgumentIsQuotedWithItsPassword(t *testing.T) {
 		wantNoPassword(t, "completion", "bash", arg)
 		wantNoPassword(t, "man", write(t, "")+"/"+arg)
 		for _, cmd := range newRootCommand(new(globals)).Commands() {
-			if cmd.Name() != "man" { // which would write files
+			if cmd.Runnable() && cmd.Name() != "man" { // man would write files
 				tryEverywhere(t, cmd, arg)
 			}
 		}

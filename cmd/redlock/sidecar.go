@@ -33,32 +33,32 @@ const sidecarHelp = `Take part in an election for the other containers of a Pod,
   GET  /readyz     200 while Redis would grant it the lease
   GET  /metrics    for Prometheus
 
-Read /events?reader=program: begin the work at the event "leading", and end it at "stopping" or
+Read /events?reader=program: start the work at the event "leading", and stop it at "stopping" or
 "following". After "stopping" the lease is kept until the work sends POST /done or closes the stream, for
 --done-timeout at most.
 
-Also end the work when the stream ends, or sends nothing for --renew-deadline. The sidecar may then have
+Also stop the work when the stream ends, or sends nothing for --renew-deadline. The sidecar may then have
 been killed or frozen, and another candidate may lead soon.
 
-When the program has stayed away for --renew-deadline, the sidecar steps down until it returns. To look at
-the events without any effect, read /events?reader=observer. A reader that says neither is taken for the
-program until one says that it is. But curl, wget and browsers are taken for it only with --require-reader,
+When the program has been disconnected for --renew-deadline, the sidecar steps down until it returns. To look at
+the events without any effect, read /events?reader=observer. A reader that says neither is treated as the
+program until one says that it is. But curl, wget and browsers count as the program only with --require-reader,
 or after a POST /done?epoch=N has shown that the program is a script.
 
-With --priority, the candidate with the highest number leads. When it has been there for --lease-duration,
+With --priority, the candidate with the highest number leads. Once it has been a candidate for --lease-duration,
 a leader with a lower one sends "stopping" and steps down.
 
 "name" equals "identity" only while this candidate leads. A leader with the same identity, as in two
 Pods with hostNetwork on one node, is named "web-0 (another process)". Give each its own --identity.
 
 --label-pod KEY labels the Pod with KEY=NAME while it leads, so that a Service can select it. It needs
-the rights to list and patch Pods. POD_NAME and POD_NAMESPACE name the Pod; the defaults are the host
+permission to list and patch Pods. POD_NAME and POD_NAMESPACE name the Pod; the defaults are the host
 name and the namespace of the ServiceAccount. If the Pod has KEY with another value, that value stays.
 
 Whatever --listen says, POST requests are accepted only over the loopback interface, and the lease is
 kept only for readers that use it.
 
-If the log goes to a pipe that is closed, the sidecar stops in order, releases the lease, and exits with 141.`
+If the log goes to a pipe that is closed, the sidecar stops gracefully, releases the lease, and exits with 141.`
 
 func newSidecarCommand(g *globals) *cobra.Command {
 	var listen, label, healthURL string
@@ -130,7 +130,7 @@ func newSidecarCommand(g *globals) *cobra.Command {
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&listen, "listen", "127.0.0.1:4040", "`address` to serve at")
+	flags.StringVar(&listen, "listen", "127.0.0.1:4040", "`address` to listen on")
 	flags.StringVar(&e.Identity, "identity", "", "`name` of this candidate (default: the host's, which in a Pod is the Pod's)")
 	flags.StringVar(&e.Advertise, "advertise", "", "`text` to publish while this candidate leads, such as the address of its Pod")
 	flags.Var(&preference, "priority", settings.PriorityUsage)
@@ -140,6 +140,6 @@ func newSidecarCommand(g *globals) *cobra.Command {
 	flags.DurationVar(&cfg.DoneTimeout, "done-timeout", 20*time.Second, "how long a leader that stops waits for its work to end")
 	flags.StringVar(&healthURL, "health-url", "", settings.HealthUsage)
 	flags.BoolVar(&cfg.RequireReader, "require-reader", false, "stay out of the election until a program on this machine reads /events")
-	flags.StringVar(&label, "label-pod", "", "`key` of a label for this Pod while it leads; its value is the name of the election")
+	flags.StringVar(&label, "label-pod", "", "`key` of a label for this Pod while it leads; its value is the election name")
 	return cmd
 }

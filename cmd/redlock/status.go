@@ -15,7 +15,7 @@ import (
 
 const statusHelp = `Show who leads an election, or every election of the namespace, and what each job does.
 
-  EPOCH   of the latest term, even if nobody leads
+  EPOCH   of the latest term, even if there is no leader
   SINCE   when the leader's term began
   LEFT    time until another candidate can lead if the lease is not renewed
   MISSED  overdue renewals: an estimate that assumes the default RetryPeriod, 2/15 of the
@@ -43,11 +43,11 @@ In JSON and YAML, RANK is "priority", "pinned" and "unable", each left out if it
 job has "lastRun", in which STATE is "running", "suspended" and "triggerWaits", NEXT RUN is
 "nextRun", and RESULT is "result", "bad" and "reason".
 
-With Redlock it also shows the state of each node, and since when a node does not answer. For
+With Redlock it also shows the state of each node, and since when a node has been down. For
 this, status, step-down, run and sidecar write the key redlock:silent:ADDRESS on the nodes that
-do answer. Without the right to write that key, status only shows which node is silent.
+respond. Without permission to write that key, status only shows which node is down.
 
-Without NAME it scans the keys of the server for ten seconds at most. A group of shards is one
+Without NAME it scans the server's keys for ten seconds at most. A group of shards is one
 row of the table; give its name for its members and shards. JSON and YAML list each shard.`
 
 func newStatusCommand(g *globals) *cobra.Command {

@@ -30,7 +30,7 @@ func newStepDownCommand(g *globals) *cobra.Command {
 		Short: "Ask the leader to step down, and wait until it has",
 		Long: `Ask the leader of an election to step down, and wait until it has.
 
-The leader learns of the request with its next renewal, within about two seconds. It ends its
+The leader learns of the request with its next renewal, within about two seconds. It stops its
 work, releases the lease, and waits for a moment so that another candidate can lead. The
 command of redlock run gets SIGTERM, and the processes that it leaves behind get it next. After
 --grace, all get SIGKILL.
@@ -41,8 +41,9 @@ it is then pinned, and keeps its whole term against any priority, unless it beco
 work. Priorities count again when that term ends, for example by another step-down.
 
 --to reserves the released lease for 0.3 lease durations, 4.5s by default. If that candidate does
-not come in time, anybody may lead, and the exit code is 1. --to works only if the leader releases
-its lease, and if all candidates have the rights for the lock delay. It does not move shards.
+not take it in time, any other may, and the exit code is 1. --to works only if the leader releases
+its lease, and if all candidates have the permissions that the lock delay needs. It does not move
+shards.
 
 A job in Go has no leader: redlock stop ends its run, and redlock suspend skips its ticks. A
 command of redlock run --once can be asked to step down while it runs.
@@ -65,7 +66,7 @@ The Redis user must be allowed to write the lease.`,
 			return h.run(cmd.Context(), r, g.find(cmd.Context(), r.Connection, args[0]), cmd.OutOrStdout())
 		},
 	}
-	cmd.Flags().StringVar(&h.to, "to", "", "`host` or identity of the next leader; if it does not come within 0.3 lease durations, anybody may lead")
+	cmd.Flags().StringVar(&h.to, "to", "", "`host` or identity of the next leader; if it does not take over within 0.3 lease durations, any candidate may")
 	cmd.Flags().DurationVar(&h.maxWait, "wait", time.Minute, "how long to wait for the leader's work to end")
 	return cmd
 }

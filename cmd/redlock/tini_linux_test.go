@@ -104,7 +104,7 @@ func TestCommandGetsTheSignalsThatTiniPassesOn(t *testing.T) {
 	left := []syscall.Signal{
 		syscall.SIGKILL, syscall.SIGSTOP, syscall.SIGCHLD, syscall.SIGTTIN, syscall.SIGTTOU, // These and the next are not for tini's command.
 		syscall.SIGABRT, syscall.SIGBUS, syscall.SIGFPE, syscall.SIGILL, syscall.SIGSEGV, syscall.SIGSYS, syscall.SIGTRAP,
-		syscall.SIGPIPE, syscall.SIGURG, syscall.SIGPROF, 32, 33, 34, // redlock run --help names these.
+		syscall.SIGPIPE, syscall.SIGURG, syscall.SIGPROF, 32, 33, 34, // redlock help signals names these.
 		syscall.SIGINT, // A test in the background inherits that it is ignored.
 	}
 	var signals []syscall.Signal

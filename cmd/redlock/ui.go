@@ -24,11 +24,11 @@ and the last terms. Jobs have a section of their own, with their next run and th
 The page updates itself, and changes nothing. Without a viewer, Redis gets no commands.
 
 Without a NAME it shows all jobs, and all elections that have had a leader. For this the Redis user needs
-the right to SCAN. The command scans all keys of the server repeatedly, for at most a twentieth of the time.
+permission to SCAN. The command scans all keys of the server repeatedly, for at most a twentieth of the time.
 
 Open the page with the machine's IP address or as localhost. Other host names are refused, so that other
 web sites cannot read the page. It has no login: use a proxy with one to show it to others. If the proxy
-keeps the header Host, as an Ingress does, give the page's host name to --allow-host.`,
+keeps the Host header, as an Ingress does, give the page's host name to --allow-host.`,
 		Example: `  redlock ui -n prod
   redlock ui -n prod billing nightly --listen 127.0.0.1:9000
   redlock ui -A --listen :8080 --allow-host redlock.example.com`,
@@ -57,7 +57,7 @@ keeps the header Host, as an Ingress does, give the page's host name to --allow-
 		},
 	}
 	cmd.Flags().BoolVarP(&all, "all-namespaces", "A", false, "show all namespaces")
-	cmd.Flags().StringVar(&listen, "listen", "127.0.0.1:8080", "`address` to serve at")
-	cmd.Flags().StringArrayVar(&allowed, "allow-host", nil, "host `names` under which the page is served, beside localhost and IP addresses")
+	cmd.Flags().StringVar(&listen, "listen", "127.0.0.1:8080", "`address` to listen on")
+	cmd.Flags().StringArrayVar(&allowed, "allow-host", nil, "host `names` under which the page is served, besides localhost and IP addresses")
 	return cmd
 }

@@ -21,7 +21,7 @@ func newWatchCommand(g *globals) *cobra.Command {
 	var format string
 	cmd := &cobra.Command{
 		Use:   "watch NAME",
-		Short: "Show every change of a leader, or every run of a job",
+		Short: "Show every leader change, or every run of a job",
 		Long: `Show who leads an election, and every change, until it is interrupted.
 
 The first line is the current leader. A change is shown when the leader releases the lease, or

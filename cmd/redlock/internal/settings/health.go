@@ -9,7 +9,7 @@ import (
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 )
 
-const HealthUsage = "`URL` that must answer 200 to 399: a candidate stays out while it fails, and a leader steps down after three failures"
+const HealthUsage = "`URL` that must return 200 to 399: a candidate stays out while it fails, and a leader steps down after three failures"
 
 // HealthCheck returns the check of --health-url, or nil. Its errors do not quote the URL, which may contain a password.
 func HealthCheck(address string) (func(context.Context) error, error) {
