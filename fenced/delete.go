@@ -30,7 +30,7 @@ func (c *Client) deleteConditional(ctx context.Context, obj client.Object, o cli
 	return c.writeConditional(ctx, w)
 }
 
-// DeleteAllOf deletes one object after the other. It stops at the first error. It needs the rights
+// DeleteAllOf deletes one object after the other. It stops at the first error. It needs the permissions
 // deletecollection, list and get.
 func (c *Client) DeleteAllOf(ctx context.Context, obj client.Object, opts ...client.DeleteAllOfOption) error {
 	if _, err := c.Epoch(ctx); err != nil {
@@ -71,7 +71,8 @@ func (s collection) deleteListed(ctx context.Context) (isComplete bool, _ error)
 	list := new(unstructured.UnstructuredList)
 	list.SetAPIVersion(s.kind.GetAPIVersion())
 	list.SetKind(s.kind.GetKind() + "List")
-	if err := s.client.List(ctx, list, &s.options.ListOptions); isOfRequest(err) {
+	hasLimit := s.options.Limit > 0 // Then only the list can select the objects.
+	if err := s.client.List(ctx, list, &s.options.ListOptions); isOfRequest(err) || err != nil && hasLimit {
 		return false, err
 	}
 	for _, item := range list.Items {
@@ -79,7 +80,7 @@ func (s collection) deleteListed(ctx context.Context) (isComplete bool, _ error)
 			return false, err
 		}
 	}
-	return list.GetResourceVersion() != "" || s.options.Limit > 0, nil // Only the server gives a list a version.
+	return list.GetResourceVersion() != "" || hasLimit, nil // Only the server gives a list a version.
 }
 
 // deleteUnlisted deletes the objects that the server still has. No call of the embedded client lists past its cache. But the dry run of a
@@ -103,7 +104,7 @@ func (s collection) deleteUnlisted(ctx context.Context) error {
 	}
 }
 
-// deleteOne deletes a collection of one object. That needs no right to delete, which the plain client does not need either.
+// deleteOne deletes a collection of one object. That needs no permission to delete, which the plain client does not need either.
 func (s collection) deleteOne(ctx context.Context, item *unstructured.Unstructured) error {
 	return s.client.deleteConditional(ctx, item, s.options.DeleteOptions, func(conditional client.DeleteOptions) error {
 		return s.send(ctx, conditional, fields.OneTermEqualSelector("metadata.name", item.GetName()))

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"testing"
 
@@ -100,5 +101,17 @@ func TestDeleteAllOfDeletesWhatItsCacheLacks(t *testing.T) {
 		if len(left.Items) != 1 || left.Items[0].DeletionTimestamp == nil {
 			t.Errorf("%v: %d Pods are left, want only the one with a finalizer", selector, len(left.Items))
 		}
+	}
+}
+
+func TestDeleteAllOfWithALimitFailsIfItsCacheCannotList(t *testing.T) {
+	t.Parallel()
+	reader := startCache(t, cache.Options{})
+	cached := must.Get(client.New(apiServer.Config, client.Options{Cache: &client.CacheOptions{Reader: reader, Unstructured: true}}))
+	_, namespace := newNamespace(t)
+	limited := &client.DeleteAllOfOptions{ListOptions: client.ListOptions{Namespace: namespace, Limit: 1}}
+	err := fencing(withoutPolicy, cached).DeleteAllOf(inEpoch(t, 1), &corev1.Pod{}, limited, client.MatchingFields{"status.phase": "Pending"})
+	if !strings.Contains(fmt.Sprint(err), "status.phase") {
+		t.Errorf("the error is %v, want the cache's error about its missing index", err)
 	}
 }
