@@ -61,13 +61,13 @@ func (r row) stageOf(s setup) stage {
 
 // costRows give the time without work.
 var costRows = []row{
-	// A store is away.
-	{name: "redis-away", title: "Redis is away for 10 minutes", measure: costOf(during(10*time.Minute, redisIsAway)), stage: throughout},
+	// A store is unavailable.
+	{name: "redis-away", title: "Redis is unavailable for 10 minutes", measure: costOf(during(10*time.Minute, redisIsAway)), stage: throughout},
 	{name: "redis-empty", title: "Redis restarts empty", measure: costOf(redisRestartsEmpty)},
 	{name: "redis-failover", title: "Redis fails over in 5 s", measure: costOf(redisFailsOver), hasStandby: true},
-	{name: "api-away", title: "the API server is away for 60 s", measure: costOfAMinute(apiIsAway)},
+	{name: "api-away", title: "the API server is unavailable for 60 s", measure: costOfAMinute(apiIsAway)},
 	{
-		name: "api-away-long", title: "the API server is away for 150 s, longer than `MaxAPIOutage`",
+		name: "api-away-long", title: "the API server is unavailable for 150 s, longer than `MaxAPIOutage`",
 		measure: costOf(during(150*time.Second, apiIsAway)), limit: &limit{lease: 166 * time.Second},
 	},
 	{name: "one-then-other", title: "Redis, then the API server: 60 s each, a minute apart", measure: costOf(oneStoreAfterTheOther)},
@@ -106,7 +106,7 @@ var costRows = []row{
 		measure: costOfAMinute(everyFifthLeaseRequestFails, leaderIsKilled), limit: &limit{lease: 20 * time.Second},
 	},
 	{
-		name: "killed-redis-away", title: "the leader is killed as Redis goes away for 60 s",
+		name: "killed-redis-away", title: "the leader is killed as Redis goes down for 60 s",
 		measure: costOfAMinute(redisIsAway, leaderIsKilled), limit: &limit{price: time.Minute},
 	},
 	{
@@ -114,10 +114,10 @@ var costRows = []row{
 		measure: costOf(leaderAndRedisAreKilled), limit: &limit{price: maxAPIOutage},
 	},
 	{
-		name: "killed-later", title: "Redis is away for 60 s, and after 5 s the only replica is killed", prepare: oneReplica,
+		name: "killed-later", title: "Redis is unavailable for 60 s, and after 5 s the only replica is killed", prepare: oneReplica,
 		measure: costOfAKillWithoutRedis, limit: &limit{lease: 18 * time.Second},
 	},
-	{name: "killed-api-away", title: "the leader is killed as the API server goes away for 60 s", measure: costOfAMinute(apiIsAway, leaderIsKilled)},
+	{name: "killed-api-away", title: "the leader is killed as the API server goes down for 60 s", measure: costOfAMinute(apiIsAway, leaderIsKilled)},
 
 	// Something is slow.
 	{name: "redis-slow", title: "Redis answers after 700 ms", measure: costOfAMinute(redisIsSlow(slow))},
@@ -178,7 +178,7 @@ var costRows = []row{
 		measure: medianOf(handOverToAYoungFollower), limit: &limit{isAtOnce: true},
 	},
 	{
-		name: "sigterm-redis-away", title: "Redis is away for 60 s, and the leader gets SIGTERM",
+		name: "sigterm-redis-away", title: "Redis is unavailable for 60 s, and the leader gets SIGTERM",
 		measure: costOfAMinute(redisIsAway, leaderGetsSIGTERM), limit: &limit{lease: 5 * time.Second},
 	},
 	{

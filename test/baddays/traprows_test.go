@@ -69,12 +69,12 @@ var (
 		limit:   &limit{newObject: time.Second, failingObject: time.Second, hasNoExit: true},
 	}
 	serverBlipRow = row{
-		name: "trap-blip", title: "the API server is away for 2 s",
+		name: "trap-blip", title: "the API server is unavailable for 2 s",
 		stage: traps, hasPeriodicObject: true,
 		measure: recoveryAfter(blip(2*time.Second, apiIsAway)), limit: afterABlip,
 	}
 	eventsEtcdRow = row{
-		name: "trap-events", title: "only the etcd for events is away; then the server, for 2 s",
+		name: "trap-events", title: "only the etcd for events is unavailable; then the server, for 2 s",
 		stage: traps, incident: eventsEtcdIsAway, hasPeriodicObject: true,
 		measure: recoveryFromIncident, limit: afterABlip,
 	}

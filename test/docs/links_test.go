@@ -14,6 +14,7 @@ var (
 	inlineCode = regexp.MustCompile("`[^`]*`")
 	link       = regexp.MustCompile(`\]\(([^()\s]+)\)`)
 	external   = regexp.MustCompile(`^(https?|mailto):`)
+	oldAnchor  = regexp.MustCompile(`^<a id="([\w-]+)"></a>$`)
 	heading    = regexp.MustCompile(`^#{1,6} +(.*)$`)
 )
 
@@ -83,10 +84,13 @@ func anchorsOf(pages []page) map[string]map[string]bool {
 	return anchors
 }
 
-// anchors are the anchors that GitHub generates for the page's headings.
+// anchors are the anchors that GitHub generates for the page's headings, and those that renamed headings have kept.
 func (p page) anchors() map[string]bool {
 	names := make(map[string]bool)
 	for _, line := range p.lines {
+		if m := oldAnchor.FindStringSubmatch(line); m != nil {
+			names[m[1]] = true
+		}
 		m := heading.FindStringSubmatch(line)
 		if m == nil {
 			continue
