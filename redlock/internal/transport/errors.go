@@ -89,8 +89,8 @@ func (e uncertainError) Unwrap() error { return e.error }
 var refusals = []string{
 	"NOSCRIPT", "NOAUTH", "NOPERM", "WRONGPASS", "MOVED", "ASK", "TRYAGAIN", "CROSSSLOT", "READONLY", "LOADING",
 	"MASTERDOWN", "CLUSTERDOWN", "OOM", "MISCONF", "NOREPLICAS", "BUSY", "WRONGTYPE", wire.BadCounter,
-	"ERR unknown command", "ERR syntax error", "ERR invalid expire time", "ERR wrong number of arguments",
-	"ERR max number of clients", "ERR This instance has cluster support disabled", unauthenticatedLength,
+	wire.UnknownCommand, "ERR syntax error", "ERR invalid expire time", "ERR wrong number of arguments",
+	wire.TooManyClients, "ERR This instance has cluster support disabled", wire.UnauthenticatedLength,
 }
 
 // isRefusal reports whether err is one of the refusals.
@@ -125,7 +125,7 @@ func IsPermanent(err error) bool {
 
 // IsForbidden reports whether the user may not send the command, or the server does not have it.
 func IsForbidden(err error) bool {
-	return hasCode(err, "NOPERM") || hasCode(err, "ERR unknown command") || isForbiddenInScript(err)
+	return hasCode(err, "NOPERM") || hasCode(err, wire.UnknownCommand) || isForbiddenInScript(err)
 }
 
 // forbiddenInScript has what Redis 6, 7.0, later versions and Valkey say when a script calls a forbidden command. These errors have no code
@@ -138,11 +138,8 @@ func isForbiddenInScript(err error) bool {
 
 // IsUnauthenticated reports whether the server refused the client's password, perhaps only while it is being changed.
 func IsUnauthenticated(err error) bool {
-	return hasCode(err, "NOAUTH") || hasCode(err, "WRONGPASS") || hasCode(err, unauthenticatedLength)
+	return hasCode(err, "NOAUTH") || hasCode(err, "WRONGPASS") || hasCode(err, wire.UnauthenticatedLength)
 }
-
-// unauthenticatedLength replaces NOAUTH for a long command, such as one of our scripts.
-const unauthenticatedLength = "ERR Protocol error: unauthenticated"
 
 // UseClusterClient is the advice for a client of one server that has met a Cluster.
 const UseClusterClient = "begin its address with redis-cluster:// (rediss-cluster:// for TLS), or make its client with redis.NewClusterClient"
@@ -151,6 +148,8 @@ const UseClusterClient = "begin its address with redis-cluster:// (rediss-cluste
 func WithAdvice(err error) error {
 	advice := ""
 	switch {
+	case errors.As(err, new(wire.SettingError)):
+		return err
 	case errors.Is(err, redis.ErrClosed):
 		advice = "the client was closed before the Manager: close the Manager first"
 	case hasCode(err, "MOVED"):
@@ -190,8 +189,8 @@ func isScriptCheck(err error) bool {
 
 // IsUnavailable reports whether a server that returns err refuses all other commands too, for now or for this client.
 func IsUnavailable(err error) bool {
-	return IsUnauthenticated(err) || slices.ContainsFunc([]string{
-		"LOADING", "BUSY", "MASTERDOWN", "CLUSTERDOWN", "ERR max number of clients",
+	return IsUnauthenticated(err) || wire.IsFromSentinels(err) || slices.ContainsFunc([]string{
+		"LOADING", "BUSY", "MASTERDOWN", "CLUSTERDOWN", wire.TooManyClients,
 	}, func(code string) bool { return hasCode(err, code) })
 }
 

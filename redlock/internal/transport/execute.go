@@ -186,7 +186,11 @@ func (s *sender) complete(c *Command, batchErr error) {
 }
 
 func (s *sender) deliver(c *Command, v any, err error) {
-	if errors.Is(err, redis.Nil) {
+	switch {
+	case !errors.Is(err, redis.Nil):
+	case wire.IsFromSentinels(err): // This nil says nothing about the key, so the error must not wrap it.
+		err = errors.New(err.Error() + " (a Sentinel does not know the master name: check the client's MasterName)")
+	default:
 		v, err = nil, nil
 	}
 	isAnswer := err == nil || IsReply(err)
