@@ -31,6 +31,7 @@ func (c *Config) newClient(a address, s *secrets) (client redis.UniversalClient,
 	a.tls = a.tls || c.TLS || cmp.Or(c.CAFile, c.CertFile, c.KeyFile, c.ServerName) != ""
 	timeout := max(serverTimeout, c.Manager.OperationTimeout)
 	d := &dialer{address: a, secrets: s, provider: provider, serverName: c.ServerName, timeout: 2 * timeout} // A DNS lookup alone may take 5s.
+	d.advisor = c.newSentinelAdvisor(a)
 	o := &redis.UniversalOptions{
 		Addrs: a.hosts, IsClusterMode: a.cluster, MasterName: a.master, DB: a.db, CredentialsProviderContext: d.userAndPassword,
 		Dialer: d.dial, DialTimeout: d.timeout, ReadTimeout: timeout, ContextTimeoutEnabled: true,

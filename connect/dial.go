@@ -20,6 +20,7 @@ var errClosedAtHandshake = errors.New("the TLS handshake failed (does this port 
 type dialer struct {
 	address
 	secrets    *secrets
+	advisor    *sentinelAdvisor
 	serverName string
 	timeout    time.Duration
 	// mustLookUp forbids the fallback to a remembered IP. See redlock.Config.AddressTTL.

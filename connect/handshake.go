@@ -7,23 +7,46 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 )
 
-// handshake is a client hook. It retries and explains failed logins, and corrects the TLS ports that a Cluster client discovers.
+// handshake is a client hook. It retries and explains failed logins, explains wrong Sentinel settings, and corrects the TLS ports that a
+// Cluster client discovers.
 type handshake struct {
 	tls      bool
 	password *secret
+	advisor  *sentinelAdvisor
 }
 
-func (d *dialer) handshake() handshake { return handshake{tls: d.tls, password: d.secrets.password} }
+func (d *dialer) handshake() handshake {
+	return handshake{tls: d.tls, password: d.secrets.password, advisor: d.advisor}
+}
 
-func (handshake) DialHook(next redis.DialHook) redis.DialHook { return next }
+func (h handshake) DialHook(next redis.DialHook) redis.DialHook {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := next(ctx, network, addr)
+		return conn, h.advisor.explainDial(err)
+	}
+}
 
-func (handshake) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return next
+func (h handshake) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		err := next(ctx, cmds)
+		if err == nil || len(cmds) == 0 {
+			return err
+		}
+		firstFailed := cmds[0]
+		for _, cmd := range slices.Backward(cmds) {
+			if cmd.Err() != nil {
+				firstFailed = cmd
+				cmd.SetErr(h.advisor.explainCommand(cmd, cmd.Err()))
+			}
+		}
+		return h.advisor.explainCommand(firstFailed, err)
+	}
 }
 
 func (h handshake) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
@@ -32,9 +55,12 @@ func (h handshake) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 			defer useTLSPorts(shards)
 		}
 		if name := cmd.Name(); name != "hello" && name != "auth" {
-			return next(ctx, cmd)
+			return h.advisor.explainCommand(cmd, next(ctx, cmd))
 		}
 		err := h.logIn(ctx, next, cmd)
+		if hello, ok := cmd.(*redis.MapStringInterfaceCmd); ok && err == nil {
+			h.advisor.recordHello(hello.Val())
+		}
 		if err != nil && cmd.Name() == "auth" { // go-redis tries AUTH last.
 			giveUp(ctx, next)
 		}
@@ -52,7 +78,7 @@ func (h handshake) logIn(ctx context.Context, send redis.ProcessHook, cmd redis.
 	return h.password.trySpellings(password, func(p string) error {
 		*last = p
 		err := sendOnce(ctx, send, cmd)
-		if redis.HasErrorPrefix(err, "unknown command") {
+		if isUnknownCommand(err) {
 			return unknownCommand(cmd.Name())
 		}
 		return err

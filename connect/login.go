@@ -7,6 +7,8 @@ import (
 	"net"
 	"strings"
 	"syscall"
+
+	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
 // This file decides what the first commands, replies and errors of a connection say about its login. It does no I/O.
@@ -21,7 +23,7 @@ func (r refusal) Error() string { return string(r) }
 func (refusal) RedisError()     {}
 
 // unknownCommand replaces the server's error, which quotes the arguments, including the password.
-func unknownCommand(name string) refusal { return refusal("ERR unknown command " + name) }
+func unknownCommand(name string) refusal { return refusal(wire.UnknownCommand + " " + name) }
 
 // loginOutcome is what one reply says about a login.
 type loginOutcome uint8
@@ -54,7 +56,7 @@ func errorIn(reply []byte, command string) refusal {
 	switch {
 	case !isComplete || !isError:
 		return ""
-	case strings.HasPrefix(text, "ERR unknown command"):
+	case strings.HasPrefix(text, wire.UnknownCommand):
 		return unknownCommand(command)
 	default:
 		return refusal(text)
@@ -67,7 +69,7 @@ func judgeReply(reply []byte, command string) loginOutcome {
 	const helloReplyTypes = "%*->|" // A map, an array or an error, which may follow a push message or an attribute.
 	text := string(errorIn(reply, command))
 	switch {
-	case strings.HasPrefix(text, "ERR max number of clients"), strings.HasPrefix(text, "DENIED"):
+	case strings.HasPrefix(text, wire.TooManyClients), strings.HasPrefix(text, "DENIED"):
 		return loginRefused
 	case command == "select" && text != "":
 		return loginRefused
@@ -75,7 +77,7 @@ func judgeReply(reply []byte, command string) loginOutcome {
 		return notRedis
 	case isLoginStep(command), command == "":
 		return loginContinues
-	case strings.HasPrefix(text, "NOAUTH"), strings.HasPrefix(text, "ERR Protocol error: unauthenticated"):
+	case strings.HasPrefix(text, "NOAUTH"), strings.HasPrefix(text, wire.UnauthenticatedLength):
 		return loginMissing
 	default:
 		return loginAccepted

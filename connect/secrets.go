@@ -18,6 +18,8 @@ import (
 	"github.com/ndyakov/go-redlock/internal/textfile"
 )
 
+const sentinelPasswordSetting = "REDLOCK_SENTINEL_PASSWORD or connect.Config.SentinelPassword"
+
 // secret is a password, a certificate or a key. It may come from a file whose content changes.
 type secret struct {
 	// setting names the secret in errors.
@@ -100,7 +102,7 @@ func (c *Config) openSecrets() (_ *secrets, failed error) {
 	if (c.CertFile == "") != (c.KeyFile == "") {
 		stem := cmp.Or(c.sources["cert"], c.sources["key"], "connect.Config.CertFile")
 		other := strings.NewReplacer("cert", "key", "key", "cert", "CERT", "KEY", "KEY", "CERT", "Cert", "Key").Replace(stem)
-		return nil, fmt.Errorf("%s and %s belong together: one of them is missing", stem, other)
+		return nil, fmt.Errorf("%s and %s must be set together: one of them is missing", stem, other)
 	}
 	open := func(setting, field, path, text string) *secret {
 		s, err := openSecret(c.nameOf(setting, field), path, text)
@@ -121,7 +123,7 @@ func (c *Config) openSecrets() (_ *secrets, failed error) {
 	_, failed = s.tlsConfig("")
 	return s, errors.Join(failed,
 		s.password.checkSize("REDLOCK_PASSWORD or connect.Config.Password", c.PasswordFile),
-		s.sentinelPassword.checkSize("REDLOCK_SENTINEL_PASSWORD or connect.Config.SentinelPassword", c.SentinelPasswordFile))
+		s.sentinelPassword.checkSize(sentinelPasswordSetting, c.SentinelPasswordFile))
 }
 
 // nameOfCA names the setting of the CA file. If no file was given, it lists all ways to give the file.
@@ -172,6 +174,9 @@ func (s *secrets) authenticateAtSentinel(ctx context.Context, conn *redis.Conn) 
 	err := s.sentinelPassword.trySpellings(password, func(p string) error { return conn.Hello(ctx, 3, "", p, "").Err() })
 	if err != nil {
 		giveUp(ctx, conn.Process)
+	}
+	if isUnknownCommand(err) {
+		return unknownCommand("hello")
 	}
 	return err
 }

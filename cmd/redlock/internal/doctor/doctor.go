@@ -31,6 +31,12 @@ func (r *Report) add(part Report) {
 	r.Incomplete = r.Incomplete || part.Incomplete
 }
 
+// removeEntriesOf removes the findings and the notes about a node.
+func (r *Report) removeEntriesOf(node string) {
+	isOfNode := func(text string) bool { return strings.HasPrefix(text, node+": ") }
+	r.Findings, r.Notes = slices.DeleteFunc(r.Findings, isOfNode), slices.DeleteFunc(r.Notes, isOfNode)
+}
+
 // Server is one Redis server: a node, or a primary of a node that is a Cluster.
 type Server struct {
 	Name string `json:"name"`
@@ -77,7 +83,7 @@ func Examine(ctx context.Context, c *conn.Connection, o Options) Report {
 func examineAsCluster(ctx context.Context, cluster *conn.Connection, address string, o Options) Report {
 	finding := cluster.Nodes[0].Name + ": it is a Cluster: give its address as " + address
 	if o.AddressTTL > 0 {
-		finding += ", and leave out --address-ttl, which a Cluster cannot have"
+		finding += ", and leave out --address-ttl, which a Cluster does not support"
 	}
 	r := examine(ctx, cluster, o)
 	r.Findings = slices.Insert(r.Findings, 0, finding)
@@ -106,10 +112,17 @@ func examine(ctx context.Context, c *conn.Connection, o Options) Report {
 	var servers []facts
 	allLed := true
 	for _, n := range checks {
+		if n.isMisconfigured {
+			r.removeEntriesOf(n.Name)
+		}
 		r.add(n.report)
 		r.Servers = append(r.Servers, n.report.Servers...)
 		servers = append(servers, n.servers...)
 		allLed = allLed && n.led
+	}
+	if !slices.ContainsFunc(checks, func(n nodeCheck) bool { return !n.isMisconfigured }) {
+		r.Setup = setupOfSentinelsAsServers
+		return r
 	}
 	if allLed {
 		r.tryLease(ctx, c, trial.lease)

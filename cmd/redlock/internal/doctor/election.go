@@ -74,9 +74,9 @@ func remedy(err error, keys []string) string {
 	case strings.Contains(text, "NOREPLICAS "):
 		return "start its replicas, or lower min-replicas-to-write"
 	case strings.Contains(text, "MISCONF "):
-		return "see in its log why it cannot write to disk"
+		return "check its log for why it cannot write to disk"
 	case strings.Contains(text, wire.BadCounter), strings.Contains(text, "WRONGTYPE "):
-		return "another program has written " + strings.Join(keys, " or ") + "; mend the key, or use another name"
+		return "another program has written " + strings.Join(keys, " or ") + "; fix the key, or use another name"
 	case strings.HasPrefix(text, "MOVED "):
 		return "it is a node of a Cluster, so its address must begin with redis-cluster://"
 	case strings.HasPrefix(text, "ERR unknown command"):

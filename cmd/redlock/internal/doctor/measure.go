@@ -43,6 +43,6 @@ func (s Server) findings(timeout time.Duration) []string {
 	if time.Duration(s.P99) <= timeout/2 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s: one command in a hundred takes %s or longer, and leases give it %v: look for slow commands "+
+	return []string{fmt.Sprintf("%s: the p99 latency is %s, and the command timeout is %v: look for slow commands "+
 		"(SLOWLOG GET) and forks (INFO persistence), or raise --timeout and redlock.Config.OperationTimeout", s.Name, s.P99, timeout)}
 }

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
+	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
 // minTrialTimeout keeps a short --timeout from failing the trials: the latency has its own finding.
@@ -22,10 +24,15 @@ type nodeCheck struct {
 	report  Report
 	servers []facts
 	led     bool // The trial term has succeeded.
+
+	isMisconfigured bool // A wrong Sentinel setting hides the data server. The report has only that finding.
 }
 
 func (n *nodeCheck) run(ctx context.Context, o Options, trial trialKeys) {
 	n.examineServers(ctx, o.Samples)
+	if n.isMisconfigured {
+		return
+	}
 	ownKey := trial.lease
 	if o.Keys != nil {
 		if ownKey = o.Keys.Lease; !n.tryElection(ctx, *o.Keys) {
@@ -40,9 +47,9 @@ func (n *nodeCheck) run(ctx context.Context, o Options, trial trialKeys) {
 	case !lacksRight(err):
 		n.findRefusedLease(err, trial.prefix+"*")
 	case o.Keys == nil:
-		n.noteUnchecked(n.Name, "whether it grants a lease (give the NAME of an election whose keys the Redis user has)")
+		n.noteUnchecked(n.Name, "whether it grants a lease (give the NAME of an election whose keys the Redis user can access)")
 	default:
-		n.noteUnchecked(n.Name, fmt.Sprintf("a whole trial term (a Redis user with ~%s* may lead one)", trial.prefix))
+		n.noteUnchecked(n.Name, fmt.Sprintf("a whole trial term (the Redis user needs ~%s*)", trial.prefix))
 		n.inferFromRights(ctx, *o.Keys)
 	}
 }
@@ -94,6 +101,11 @@ func (n *nodeCheck) examineServers(ctx context.Context, samples int) {
 
 		mu.Lock()
 		defer mu.Unlock()
+		if wrong := (wire.SettingError{}); errors.As(f.waitErr, &wrong) { // A Sentinel responds to PING and INFO, but has no WAIT.
+			n.isMisconfigured = true
+			n.find(wrong.Advice)
+			return
+		}
 		n.servers = append(n.servers, f)
 		if isRefusal(f.infoErr) {
 			n.noteUnchecked(name, "its role, persistence and eviction "+explainRefusal(f.infoErr, "INFO", "+info"))

@@ -37,12 +37,12 @@ func inspectForOrLease(ctx context.Context, c *conn.Connection, o Options) (redl
 
 // setupForOrLease says whether this Redis can carry a leader with OrLease. r must have all its findings and notes.
 func setupForOrLease(r Report, servers []facts) Setup {
-	const carry = " carry a leader through an outage of the API server"
+	const carry = " carry a leader through an API server outage"
 	s := Setup{Kind: r.Setup.Kind, OrLease: true}
 	lacksIDOrKeys := slices.ContainsFunc(r.Notes, func(note string) bool { return strings.HasPrefix(note, forDelay) })
 	switch {
 	case len(r.Findings) > 0:
-		s.Advice = "Until the findings are mended, this Redis may not" + carry + "."
+		s.Advice = "Until the findings are fixed, this Redis may not" + carry + "."
 	case lacksIDOrKeys:
 		s.Advice = "This Redis cannot" + carry + ": see the notes. Handovers are still fast."
 	case slices.ContainsFunc(servers, func(f facts) bool { return f.evicts }):

@@ -24,7 +24,7 @@ func lacksCommand(err error) bool {
 func explainRefusal(err error, command, rule string) string {
 	switch {
 	case lacksRight(err):
-		return fmt.Sprintf("(it says %q; a Redis user with %s may ask)", err, rule)
+		return fmt.Sprintf("(it says %q; the Redis user needs %s)", err, rule)
 	case lacksCommand(err):
 		return fmt.Sprintf("(it has no %s, as on many managed services)", command)
 	default:

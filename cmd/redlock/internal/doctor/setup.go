@@ -40,6 +40,14 @@ const (
 		"for some seconds, whatever the flags are."
 )
 
+// setupOfSentinelsAsServers has only the address, because the other flags depend on servers that doctor has not reached.
+var setupOfSentinelsAsServers = Setup{
+	Kind:  sentinelOrCluster,
+	Flags: "--redis=redis-sentinel://HOST:PORT,HOST:PORT,HOST:PORT?master_name=NAME",
+	Advice: "List all Sentinels in one address (rediss-sentinel:// for TLS). SENTINEL MASTERS shows the name. " +
+		"Run doctor again with that address to get the other flags.",
+}
+
 // exampleAddressTTL stands in for a time that only the provider knows.
 const exampleAddressTTL = 30 * time.Second
 
@@ -106,7 +114,7 @@ func setupOfAddresses(kind Kind, servers []facts, addressTTL time.Duration) Setu
 			kind = behindOneName
 		}
 		return Setup{Kind: kind, Flags: "--address-ttl=" + cmp.Or(addressTTL, exampleAddressTTL).String(),
-			Advice: "The value must cover the time for which the name can still lead to the old server after a failover. " +
+			Advice: "The value must cover the time for which the name can still point to the old server after a failover. " +
 				"If replicas are never promoted, --volatile is enough."}
 	case !mayForget:
 		return Setup{Kind: kind}
