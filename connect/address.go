@@ -95,7 +95,7 @@ var errConnectionString = errors.New("an address has settings such as name=value
 
 // errNoURL does not quote the address, because it may contain a password.
 var errNoURL = errors.New("an address is not a valid URL: write redis://host:6379, and percent-encode special characters " +
-	"of the user and the password")
+	"in the user and the password")
 
 // parseAddress reads host, host:port or a URL. Its errors never contain the user or the password.
 func parseAddress(s string) (address, error) {
@@ -121,7 +121,7 @@ func parseAddress(s string) (address, error) {
 	if a.socket = scheme == schemeSocket; a.socket {
 		path, query, _ := strings.Cut(tail, "?")
 		if authority != "" || path == "" || strings.Contains(path, "=") {
-			return a, errors.New("an address has no path of a socket: write unix:///run/redis.sock")
+			return a, errors.New("an address has no socket path: write unix:///run/redis.sock")
 		}
 		a.hosts = []string{path}
 		return a, a.setTail(scheme, "?"+query)
@@ -194,7 +194,7 @@ func (a *address) setTail(scheme, tail string) error {
 	}
 	for _, db := range databases {
 		if a.db, err = strconv.Atoi(db); err != nil || a.db < 0 || a.cluster && a.db > 0 || db != databases[0] {
-			return errors.New("the path or ?db= of a URL must be one number of a database, and a Cluster has only 0")
+			return errors.New("the path or ?db= of a URL must be one database number, and a Cluster has only 0")
 		}
 	}
 	a.master = query.Get("master_name")
@@ -204,9 +204,9 @@ func (a *address) setTail(scheme, tail string) error {
 	case strings.Contains(a.master, "="):
 		return errConnectionString
 	case scheme == schemeSentinel && a.master == "":
-		return errors.New("a URL does not say which primary: end it with ?master_name=NAME")
+		return errors.New("a Sentinel URL has no master name: end it with ?master_name=NAME")
 	case scheme != schemeSentinel && a.master != "" || len(query) > 0:
-		return errors.New("a URL has parameters that are not known: there are db, and master_name for redis-sentinel://")
+		return errors.New("a URL has unknown parameters: the valid ones are db, and master_name for redis-sentinel://")
 	}
 	return nil
 }

@@ -18,33 +18,33 @@ import (
 // Config says how to reach Redis. Only Addresses is required.
 type Config struct {
 	// Addresses name one Redis, or an odd number of at least three independent ones for Redlock. An entry is host:port, a URL
-	// such as rediss://user:password@host:6379/2, or a list of these with spaces or commas. The package comment has all forms.
+	// such as rediss://user:password@host:6379/2, or a list of these separated by spaces or commas. The overview lists all forms.
 	// There is no default, because a process that fell back to another Redis could become a second leader.
 	Addresses []string
 
-	// User and Password replace those in a URL. PasswordFile replaces Password. The file is read for each new connection, so the
+	// User and Password override those in a URL. PasswordFile overrides Password. The file is read for each new connection, so the
 	// password can change without a restart. Default: those in the URL, or no login.
 	User, Password, PasswordFile string
 
-	// Credentials, if set, replaces User, Password and PasswordFile. It is called for each new connection: use it for the tokens of
-	// IAM or Entra ID. A command waits for it, and has 500ms by default, so it should return a cached token. Its errors are logged,
+	// Credentials, if set, overrides User, Password and PasswordFile. It is called for each new connection: use it for IAM or
+	// Entra ID tokens. It counts toward the command timeout, 500ms by default, so it should return a cached token. Its errors are logged,
 	// and must not contain a token.
 	Credentials func(context.Context) (user, password string, err error)
 
-	// SentinelPassword is the password of the Sentinels themselves. SentinelPasswordFile replaces it, and is read for each new
-	// connection. Default: no login at the Sentinels.
+	// SentinelPassword is the Sentinels' own password. SentinelPasswordFile overrides it, and is read for each new
+	// connection. Default: no Sentinel login.
 	SentinelPassword, SentinelPasswordFile string
 
 	// TLS connects with TLS 1.2 or later. A rediss:// URL and each of the next four fields imply it. Default: off.
 	TLS bool
 
-	// CAFile has the certificates that may sign the server's; the default is the system's. If the server's certificate has no
+	// CAFile contains the trusted CA certificates; the default is the system's. If the server certificate has no
 	// subject alternative name, CAFile must contain exactly that certificate, and no host name is checked. CertFile and KeyFile
-	// have the client's certificate and key, if the server asks for them. All are PEM, and are read for each new connection.
+	// contain the client certificate and key, if the server requires them. All are PEM, and are read for each new connection.
 	CAFile, CertFile, KeyFile string
 
-	// ServerName is the name in the server's certificate. The default is the host of the address, also for servers that a
-	// Cluster or a Sentinel names by their IP.
+	// ServerName is the name in the server's certificate. The default is the host in the address, even for servers that a
+	// Cluster or Sentinel reports by IP address.
 	ServerName string
 
 	// Manager configures the Manager. Its zero value suits one server that keeps every write. Any other Redis needs one of these
@@ -54,9 +54,9 @@ type Config struct {
 	//     clock.
 	//   - AddressTTL, if a failover moves the host name to another server. After a leader crashes, the next one then waits longer,
 	//     by this time and 5s.
-	//   - Volatile and ReplicaAcks, for Sentinel or a Cluster. Nobody then leads while too few replicas answer.
+	//   - Volatile and ReplicaAcks, for Sentinel or a Cluster. There is then no leader while too few replicas respond.
 	//
-	// Its OperationTimeout, 500ms by default, is how long a command waits for Redis. The clients wait for a late answer for 5s, or
+	// Its OperationTimeout, 500ms by default, is how long a command waits for Redis. The clients wait for a late reply for 5s, or
 	// for the OperationTimeout if that is longer.
 	Manager redlock.Config
 
@@ -92,19 +92,19 @@ func (c *Config) settings() []*setting {
 				"redis-sentinel://host,host,host?master_name=NAME or redis-cluster://host,host; give three or more independent ones for Redlock"},
 		text(&c.User, "user", "`name` of the Redis user"),
 		text(&c.PasswordFile, "password-file", "`file` with the password; or set REDLOCK_PASSWORD"),
-		text(&c.SentinelPasswordFile, "sentinel-password-file", "`file` with the password of the Sentinels themselves; or set REDLOCK_SENTINEL_PASSWORD"),
+		text(&c.SentinelPasswordFile, "sentinel-password-file", "`file` with the Sentinels' own password; or set REDLOCK_SENTINEL_PASSWORD"),
 		newSetting(&c.TLS, "tls", "bool", "connect to Redis with TLS; certificates and a server name imply it", strconv.ParseBool),
-		text(&c.CAFile, "ca", "`file` with the certificates that may sign the server's, or the server's own if it has no subject alternative name (default: the system's)"),
-		text(&c.CertFile, "cert", "`file` with the client's certificate"),
-		text(&c.KeyFile, "key", "`file` with the key of the client's certificate"),
-		text(&c.ServerName, "server-name", "`name` in the server's certificate, if it is not the host of the address"),
+		text(&c.CAFile, "ca", "`file` with trusted CA certificates, or the server's own certificate if it has no subject alternative name (default: the system's)"),
+		text(&c.CertFile, "cert", "`file` with the client certificate"),
+		text(&c.KeyFile, "key", "`file` with the client certificate's key"),
+		text(&c.ServerName, "server-name", "`name` in the server certificate, if it differs from the host name"),
 		newSetting(&c.Manager.Volatile, "volatile", "bool",
 			"Redis may lose its data: the first term on an empty Redis waits for one lease duration, and epochs follow the clock", strconv.ParseBool),
 		newSetting(&c.Manager.AddressTTL, "address-ttl", "duration",
-			"`duration` for which the address may still lead to the old server after a failover: the TTL of its DNS record; implies volatile", time.ParseDuration),
+			"`duration` for which the address may still point to the old server after a failover: its DNS TTL; implies volatile", time.ParseDuration),
 		newSetting(&c.Manager.NoHistory, "no-history", "bool", "do not store the last terms in Redis", strconv.ParseBool),
 		newSetting(&c.Manager.ReplicaAcks, "replica-acks", "int", "`number` of replicas that must confirm each acquisition and renewal", strconv.Atoi),
-		newSetting(&c.Manager.OperationTimeout, "timeout", "duration", "`duration` that the nodes have to answer one command", time.ParseDuration),
+		newSetting(&c.Manager.OperationTimeout, "timeout", "duration", "`duration` after which a Redis command times out", time.ParseDuration),
 	}
 }
 
@@ -141,7 +141,7 @@ func (s *setting) IsBoolFlag() bool { return s.kind == "bool" }
 // Type implements the Value interface of package pflag.
 func (s *setting) Type() string { return s.kind }
 
-// BindFlags adds flags for c, whose fields are their defaults. With the name "redis" they are --redis, --redis-user,
+// BindFlags adds flags that default to c's fields. With the name "redis" they are --redis, --redis-user,
 // --redis-password-file and so on; with "" they are --redis, --user, --password-file. For pflag, use AddGoFlagSet.
 func (c *Config) BindFlags(flags *flag.FlagSet, name string) {
 	for _, s := range c.settings() {
@@ -157,8 +157,8 @@ func (c *Config) BindFlags(flags *flag.FlagSet, name string) {
 	}
 }
 
-// ReadEnvironment sets the fields that no flag has set from REDLOCK_REDIS, REDLOCK_USER, REDLOCK_PASSWORD_FILE and so on, and the
-// passwords from REDLOCK_PASSWORD and REDLOCK_SENTINEL_PASSWORD. Call it after the flags are parsed.
+// ReadEnvironment reads REDLOCK_REDIS, REDLOCK_USER, REDLOCK_PASSWORD_FILE and so on, as well as REDLOCK_PASSWORD and
+// REDLOCK_SENTINEL_PASSWORD. It skips fields that a flag has set, so call it after parsing the flags.
 func (c *Config) ReadEnvironment() error {
 	c.sources = maps.Clone(c.sources) // c may be a copy that shares the map with its original.
 	for _, s := range c.settings() {
@@ -188,8 +188,8 @@ func (c *Config) checkAddressTTL(addresses []address) error {
 	}
 	for _, a := range addresses {
 		if ttl > 0 && (a.cluster || a.master != "") {
-			return fmt.Errorf("%s is %v, and %s is no single server: leave the setting out; "+
-				"`redlock doctor` prints those for Sentinel or a Cluster", name, ttl, a)
+			return fmt.Errorf("%s is %v, and %s is not a single server: remove the setting; "+
+				"`redlock doctor` prints the flags for Sentinel or a Cluster", name, ttl, a)
 		}
 	}
 	return nil

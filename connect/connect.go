@@ -11,11 +11,11 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Connection is a Manager that owns its clients. Give its field Manager to elections and jobs, and close it when they have ended.
+// Connection is a Manager that owns its clients. Pass its Manager field to elections and jobs, and close it after they stop.
 type Connection struct {
 	*redlock.Manager
 
-	// Nodes has one entry for each address, in their order.
+	// Nodes has one entry per address, in the same order.
 	Nodes []Node
 
 	// awaitTrackers is nil unless Open made the Connection.
@@ -34,10 +34,10 @@ type Node struct {
 // To is [Open] for a Config that has only addresses.
 func To(addresses ...string) (*Connection, error) { return Open(Config{Addresses: addresses}) }
 
-// Open checks c and its files, and returns a Connection. It does not use the network, so a program can start while Redis is away.
+// Open checks c and its files, and returns a Connection. It does not use the network, so a program can start while Redis is down.
 //
-// It refuses more than 99 addresses, a URL with more than 1,000 hosts, a file or a list of addresses larger than 1 MiB, and a
-// password longer than 64 KiB. Its errors name the flag, the variable or the field that is wrong.
+// It rejects more than 99 addresses, a URL with more than 1,000 hosts, a file or a list of addresses larger than 1 MiB, and a
+// password longer than 64 KiB. Its errors name the invalid flag, variable or field.
 func Open(c Config) (*Connection, error) {
 	addresses, err := c.addresses()
 	if err != nil {
@@ -76,7 +76,7 @@ func Open(c Config) (*Connection, error) {
 	return conn, nil
 }
 
-// Close closes the Manager, and then the clients. It may be called again.
+// Close closes the Manager, and then the clients. It is safe to call more than once.
 func (c *Connection) Close() error {
 	_ = c.Manager.Close() // Close fails if a client still waits for a silent node. Closing the clients ends that wait.
 	if c.awaitTrackers != nil {
@@ -94,7 +94,7 @@ func (c *Connection) closeClients() (failed error) {
 	return failed
 }
 
-// String returns the names of the nodes.
+// String returns the node names.
 func (c *Connection) String() string {
 	all := make([]string, len(c.Nodes))
 	for i, n := range c.Nodes {

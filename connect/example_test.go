@@ -13,7 +13,7 @@ import (
 	"github.com/ndyakov/go-redlock/connect"
 )
 
-// A program takes its Redis from flags, or from variables such as REDLOCK_REDIS, and then works under a lock.
+// A program reads its Redis address from flags, or from variables such as REDLOCK_REDIS, and then works under a lock.
 func Example() {
 	server, err := miniredis.Run() // stands in for your Redis
 	if err != nil {
@@ -32,7 +32,7 @@ func Example() {
 		log.Fatal(err)
 	}
 
-	leases, err := connect.Open(config) // succeeds also while Redis is away
+	leases, err := connect.Open(config) // succeeds even while Redis is unavailable
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func Example() {
 	// Output: importing under the lock
 }
 
-// A program logs in with a token that expires, such as one of Entra ID or IAM. It caches the token and refreshes it in the
+// A program logs in with a token that expires, such as an Entra ID or IAM token. It caches the token and refreshes it in the
 // background, so that a new connection never waits for the cloud.
 func ExampleConfig_credentials() {
 	server, err := miniredis.Run() // stands in for your Redis

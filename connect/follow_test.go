@@ -168,8 +168,8 @@ func TestAddressTTLIsForOneServer(t *testing.T) {
 	must.Succeed(t, err)
 	must.Succeed(t, c.Close())
 	config.Addresses = []string{"redis-cluster://127.0.0.1:1"}
-	const want = "connect.Config.Manager.AddressTTL is 1s, and 127.0.0.1:1 is no single server: " +
-		"leave the setting out; `redlock doctor` prints those for Sentinel or a Cluster"
+	const want = "connect.Config.Manager.AddressTTL is 1s, and 127.0.0.1:1 is not a single server: " +
+		"remove the setting; `redlock doctor` prints the flags for Sentinel or a Cluster"
 	if _, err := Open(config); err == nil || err.Error() != want {
 		t.Errorf("the error is %v", err)
 	}

@@ -1,4 +1,4 @@
-// Package conn is the connection of the command to Redis: its flags, and the state of each node.
+// Package conn is the command's Redis connection: its flags, and the state of each node.
 package conn
 
 import (

@@ -26,7 +26,7 @@ func (f *Flags) AddTo(flags *pflag.FlagSet) {
 	f.config.BindFlags(&shared, "")
 	shared.Lookup("redis").Usage += " (default " + defaultAddress + ")"
 	flags.AddGoFlagSet(&shared)
-	flags.BoolVar(&f.embedded, "embedded", false, "start a Redis in this process, for a first try")
+	flags.BoolVar(&f.embedded, "embedded", false, "start a Redis in this process, to try the command out")
 }
 
 const defaultAddress = "localhost:6379"
