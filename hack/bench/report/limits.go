@@ -23,10 +23,17 @@ var limits = []limit{
 	{figure: figure{"handover-10", contender.Ours, "p99"}, most: 10 * ms},
 	{figure: figure{"handover-10", contender.Ours, "idle commands"}, most: 0.2}, // The first of the ten looks at the key about once a second.
 
-	{figure: figure{"elections-led", contender.OursElection, "CPU per second"}, most: 59 * ms},
+	// These two depend on the CPU, which slowness does not measure. On the machine of docs/benchmarks.md they are 59 ms and 1.4 s.
+	{
+		figure: figure{"elections-led", contender.OursElection, "CPU per second"},
+		most:   1.05, of: figure{"elections-led", contender.OursFenced, "CPU per second"},
+	},
+	{
+		figure: figure{"elections-led", contender.OursElection, "all begun after"},
+		most:   0.7, of: figure{"elections-led", contender.Etcd, "all begun after"},
+	},
 	{figure: figure{"elections-led", contender.OursElection, "CPU to plain leases"}, most: 1.5},
 	{figure: figure{"elections-led", contender.OursElection, "memory"}, most: 12 * kib},
-	{figure: figure{"elections-led", contender.OursElection, "all begun after"}, most: 1400 * ms},
 	{figure: figure{"elections-led", contender.OursElection, "lost"}, most: 0},
 	{figure: figure{"elections-led", contender.OursElection, "not begun"}, most: 0},
 	{
