@@ -25,7 +25,7 @@
 //
 // # Flags and variables
 //
-// For other settings, pass a [Config] to [Open], as the example does. [Config.BindFlags] adds flags, and [Config.ReadEnvironment] reads
+// For other settings, pass a [Config] to [Open], as in the example below. [Config.BindFlags] adds flags, and [Config.ReadEnvironment] reads
 // variables such as REDLOCK_REDIS and REDLOCK_PASSWORD. A flag overrides a variable, and a variable overrides a field.
 //
 // # Passwords and certificates

@@ -112,7 +112,7 @@ func TestLeadIsSilentUntilRedisHasBeenAwayForALeaseDuration(t *testing.T) {
 		log.Want(0, "")
 		link.Cut()
 		time.Sleep(35 * time.Second)
-		log.Want(1, "Redis is away")
+		log.Want(1, "Redis is unavailable")
 	})
 }
 

@@ -68,7 +68,7 @@ func (l *Lock) Proclaim(ctx context.Context, value string) error {
 	return l.core().Proclaim(ctx, value)
 }
 
-// Collector returns this candidate's Prometheus metrics, which are the same as in package election.
+// Collector returns this candidate's Prometheus metrics: see https://github.com/ndyakov/go-redlock/blob/main/docs/operating.md#metrics.
 func (l *Lock) Collector() prometheus.Collector { return l.core().Metrics() }
 
 // Probe is a readiness check: it returns an error if this candidate cannot lead as configured. It changes nothing that others can see.

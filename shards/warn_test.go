@@ -49,7 +49,7 @@ func TestMemberWithoutALoggerWarnsOfAnOutageAndOfEpochsThatWentBack(t *testing.T
 		time.Sleep(leaseDuration - time.Second)
 		log.Want(0, "")
 		time.Sleep(2 * retryPeriod)
-		log.Want(1, "Redis is away")
+		log.Want(1, "Redis is unavailable")
 
 		g.server.FlushAll()
 		newGroupOn(t, g.server, 4).join("newcomer")

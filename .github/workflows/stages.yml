@@ -49,7 +49,7 @@ jobs:
             ~/go/pkg/mod
           key: ${{ matrix.stage }}-${{ steps.go.outputs.go-version }}-${{ hashFiles('**/go.sum') }}
       - uses: mamba-org/setup-micromamba@v2 # for the servers of Kubernetes, Redis, Valkey and Kvrocks
-      - run: sudo make redis-server prometheus sqlite3 interpreters tini chromium haproxy # the script installs them only as root
+      - run: sudo make redis-server prometheus sqlite3 interpreters tini systemd-analyze chromium haproxy # the script installs them only as root
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0 # Ubuntu forbids users the namespaces that this stage makes
         if: matrix.stage == 'container'
       - run: .ci/run ${{ matrix.stage }}

@@ -15,7 +15,8 @@ var update = flag.Bool("update", false, "write docs/flags.md")
 
 func TestReferenceHasEveryFlag(t *testing.T) {
 	const file = "../../docs/flags.md"
-	page := "# Flags of the command\n\n`go test ./cmd/redlock -run Reference -update` writes this page. [The command](command.md) explains its use.\n"
+	page := "# Flags of the command\n\n<!-- go test ./cmd/redlock -run Reference -update writes this page. -->\n\n" +
+		"[The command](command.md) explains how to use these flags.\n"
 	add := func(title string, flags *pflag.FlagSet) {
 		if flags.HasFlags() {
 			page += fmt.Sprintf("\n## %s\n\n```text\n%s```\n", title, flags.FlagUsagesWrapped(120))

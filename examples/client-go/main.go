@@ -36,7 +36,7 @@ func main() {
 	var leader redlockelect.Elector
 	leader.BindFlags(flag.CommandLine)
 	flag.Parse()
-	apiwait.Enable(cluster) // Clients that are made from now on wait out an outage of the API server.
+	apiwait.Enable(cluster) // Clients that are made from now on wait out an API server outage.
 
 	electorConfig := newElectorConfig(kubernetes.NewForConfigOrDie(cluster))
 	leader.RunOrDie(ctx, electorConfig) // was: leaderelection.RunOrDie

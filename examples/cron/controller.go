@@ -40,7 +40,7 @@ func addController(mgr ctrl.Manager, cfg cronjob.Config) error {
 		return err
 	}
 	needsLeader := false // any replica may run a tick, so each must know all jobs
-	// The default back-off would keep a status out of date for minutes after an outage of the API server.
+	// The default back-off would keep a status out of date for minutes after an API server outage.
 	backoff := workqueue.NewTypedItemExponentialFailureRateLimiter[ctrl.Request](5*time.Millisecond, retryPause)
 	return ctrl.NewControllerManagedBy(mgr).
 		For(&Task{}, builder.WithPredicates(predicate.GenerationChangedPredicate{})).

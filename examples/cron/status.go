@@ -37,7 +37,7 @@ func later(known metav1.Time, t time.Time) metav1.Time {
 func asStored(t time.Time) metav1.Time { return metav1.NewTime(t.Truncate(time.Second)) }
 
 // redisIsAway is a fixed text, because the errors differ between replicas.
-const redisIsAway = "Redis is away or refuses the controller, so this status may be out of date: the log has the error"
+const redisIsAway = "Redis is unavailable or rejects the controller, so this status may be out of date: the log has the error"
 
 // showOutage writes the problem once for each outage, and keeps the other fields. If only this replica is cut off, the others
 // then take the problem back, and have the last word.

@@ -57,13 +57,13 @@ func (w *Warner) RecordAttempt(err error) {
 func warningFor(err error, failingFor, leaseDuration time.Duration) string {
 	switch {
 	case RefusesUser(err):
-		return "Redis refuses this process, so it cannot lead: check the user, the password and the rights"
+		return "Redis refuses this process, so it cannot lead: check the user, the password and the permissions"
 	case failingFor < leaseDuration:
 		return ""
 	case IsOfFenceFloor(err):
 		return "Config.FenceFloor fails, so this process cannot lead: check the source of the floor"
 	default:
-		return "Redis is away or fails, so this process cannot lead: check the address and the server"
+		return "Redis is unavailable, so this process cannot lead: check the address and the server"
 	}
 }
 

@@ -57,7 +57,7 @@ func (s *Summary) findProblem(c Control, held uint64, now time.Time) Problem {
 	switch {
 	case !s.IsSuspended && s.IsScheduled() && s.Through.Sub(now) > Tolerance && s.Through.After(s.Since):
 		return Problem{ReasonClock, "a clock is or was wrong: the ticks up to " + s.Through.Format(tickLayout) +
-			" count as done, and will not run. Set the clocks right, and then let the job begin anew with redlock forget"}
+			" count as done, and will not run. Correct the clocks, and then reset the job with redlock forget"}
 	case s.Fault != "":
 		return Problem{ReasonSchedule, s.Fault}
 	case s.LastOutcome() == Interrupted:

@@ -42,7 +42,7 @@ func (v verb) is(t trait) bool { return v.traits&t != 0 }
 
 const changesNothing = usesUp | stampsNone
 
-// verbs are all ways to write. docs/fencing.md#requests-and-rights has their numbers of requests.
+// verbs are all ways to write. docs/fencing.md#requests-and-permissions has their numbers of requests.
 var verbs = []verb{
 	{"Create", [2]int{1, 1}, findsNone, aDeployment, func(ctx context.Context, w *writing) error { return w.Create(ctx, w.obj) }},
 	{"Create as a dry run", [2]int{1, 1}, findsNone, aDeployment, func(ctx context.Context, w *writing) error {

@@ -78,7 +78,7 @@ func TestSlowAnswersCostNoTerm(t *testing.T) {
 	t.Parallel()
 	whenSlow(t, func(t *testing.T, s sluggish, answer time.Duration) {
 		kinds, leases := allKinds, 2
-		if s.hasSentinels && answer >= 2*time.Second { // docs/redis.md#on-every-set-up promises this only to a process with one lease.
+		if s.hasSentinels && answer >= 2*time.Second { // docs/redis.md#all-setups promises this only to a process with one lease.
 			kinds, leases = []kind{byCommand, byElector, byLeaderElector}, 1
 		}
 		locks := holdLeases(t, s.address, leases)
