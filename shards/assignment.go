@@ -2,24 +2,24 @@ package shards
 
 import "time"
 
-// Assignment is the distribution of the shards over the members, as one member knows it. Its knowledge of the others is up to one
-// RetryPeriod old, or older if the member cannot reach Redis.
+// Assignment is one member's view of how the shards are distributed. Information about other members is up to one RetryPeriod old, or
+// older if Redis is unreachable.
 type Assignment struct {
-	// Members are the identities of all members that run or lead, in ascending order.
+	// Members lists the identities of all running or leading members, in ascending order.
 	Members []string
 
-	// Leaders has the identity of the leader of each shard, "" if none is known. A member that has not reached Redis for a
-	// LeaseDuration knows of no other leaders.
+	// Leaders holds the identity of each shard's leader, or "" if unknown. A member that has not reached Redis for a LeaseDuration reports
+	// no other leaders.
 	Leaders []string
 
-	// Assigned has the identity of the member that should lead each shard, "" if there is none.
+	// Assigned holds the identity of the member that should lead each shard, or "" if there is none.
 	Assigned []string
 
-	// Owned are the shards that this member leads now, in ascending order.
+	// Owned lists the shards that this member currently leads, in ascending order.
 	Owned []int
 }
 
-// Assignment returns the current Assignment. It has no members unless Run runs.
+// Assignment returns the current Assignment. It lists members only during Run.
 func (m *Member) Assignment() Assignment {
 	m.mu.Lock()
 	v := m.view

@@ -17,89 +17,87 @@ import (
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// Config describes one member of a group. Manager, Name, Shards and Work are required. The zero value of every other field selects
-// its default.
+// Config configures one member of a group. Manager, Name, Shards and Work are required. Other fields use their defaults when zero.
 type Config struct {
-	// Manager keeps the leases. Any number of groups and elections may share one.
+	// Manager stores the leases. Any number of groups and elections may share it.
 	Manager *redlock.Manager
 
 	// Namespace and Name identify the group. Namespace may be empty. Shard N is the election namespace/name/N, which
 	// election.Watch can observe.
 	Namespace, Name string
 
-	// Shards is the number of shards, from 1 to 10000. It must be the same for all members. A member that finds others with
-	// another number waits until they have ended, so a rolling update may change it.
+	// Shards is the shard count, from 1 to 10000. It must be the same for all members. A member that finds others with a different count
+	// waits until they have stopped, so a rolling update can change it.
 	//
-	// Epochs of different shards cannot be compared. If the storage compares epochs, set FenceFloor to the highest epoch of all
-	// objects before you change Shards, because an object may then belong to another shard.
+	// Epochs of different shards cannot be compared, and changing Shards can move an object to another shard. If your storage compares
+	// epochs, first make FenceFloor return the highest epoch of all objects.
 	//
-	// Use a few dozen per member to keep the load even, because some shards have more keys than others.
+	// Use a few dozen shards per member to balance the load, because some shards have more keys than others.
 	Shards int
 
-	// Identity is the name of this member in logs and in the Assignment. It also helps to decide which shards the member gets: one that
-	// restarts with the same identity, such as the name of a StatefulSet's Pod, is more likely to get the same shards. Default:
-	// hostname_uuid.
+	// Identity names this member in logs and in the Assignment. A member that restarts with the same identity, such as a StatefulSet Pod
+	// name, is more likely to get the same shards. Default: hostname_uuid.
 	Identity string
 
-	// LeaseDuration is the TTL of each shard's lease: the time after which others lead the shards of a member that has died. A member
-	// is also removed from the group after this time without an announcement. With a shorter one the takeover is quicker, but a
-	// shorter pause or outage of Redis costs a member its shards. Default: 15s.
+	// LeaseDuration is the TTL of each shard's lease. Other members take over a dead member's shards once its leases expire. A member is
+	// also removed from the group after this long without an announcement. A lower value speeds up failover, but a member then loses its
+	// shards in a shorter pause or Redis outage. Default: 15s.
 	LeaseDuration time.Duration
 
-	// RenewDeadline is the time after the last successful renewal at which a member that cannot reach Redis gives up a shard as lost.
-	// It must be less than LeaseDuration, and Work has the difference to return. Default: 10s, or two thirds of a LeaseDuration of 10s
-	// or less.
+	// RenewDeadline is how long after the last successful renewal a member that cannot reach Redis treats a shard as lost. It must be less
+	// than LeaseDuration, and Work must return within the difference. Default: 10s, or two thirds of LeaseDuration if that is 10s or less.
 	RenewDeadline time.Duration
 
-	// RetryPeriod is the time between two renewals of a lease, and between two announcements of this member. With a shorter one shards
-	// move sooner, and Redis gets more commands. RenewDeadline must be more than 1.2 times as long. Default: 2s, or a fifth of a
-	// RenewDeadline that is derived or too short for that.
+	// RetryPeriod is how often this member renews each lease and announces itself. A lower value moves shards sooner, but sends Redis more
+	// commands. RenewDeadline must be more than 1.2 times as long. Default: 2s, or a fifth of RenewDeadline if that deadline is derived
+	// from LeaseDuration or too short for 2s.
 	RetryPeriod time.Duration
 
-	// Work does the work of one shard while this member leads it. Each shard has its own goroutine. The context has the epoch
-	// (election.EpochFrom), and is cancelled when Work must return; see the package comment.
+	// Work processes one shard while this member leads it. Each shard has its own goroutine. The context carries the epoch
+	// (election.EpochFrom), and is cancelled when Work must return; see the package documentation.
 	Work func(ctx context.Context, shard int) error
 
-	// OnAssigned, if set, is called when this member begins to lead a shard, before Work. OnRevoked, if set, is called when it
-	// no longer leads the shard, once for every OnAssigned: after Work has returned, or at once if the lease is lost. Both
-	// are called for many shards at a time, and must return quickly, because Work and the next leader wait for them.
+	// OnAssigned, if set, is called when this member starts leading a shard, before Work. OnRevoked, if set, is called once for every
+	// OnAssigned, when the member stops leading the shard: after Work returns, or immediately if the lease is lost. Both are called
+	// concurrently for different shards, and must return quickly, because Work and the next leader wait for them.
 	OnAssigned, OnRevoked func(shard int)
 
-	// QuorumFencing gives shards an epoch with a Redlock Manager, where a majority of the nodes then agrees on each epoch. That may
-	// cost a second round of commands when a term begins. Epochs grow as long as the nodes keep what they have acknowledged
-	// (appendfsync always), or the Manager is Volatile. All members should have the same value. Default: off, and epochs on Redlock
-	// are then 0. With a single Redis, shards always have an epoch.
+	// QuorumFencing enables epochs with a Redlock Manager. A majority of the nodes agrees on each epoch, which may cost a second round
+	// trip when a term starts. Epochs increase as long as the nodes persist acknowledged writes (appendfsync always), or the Manager is
+	// Volatile. All members should use the same value. Default: off, so epochs on Redlock are 0. With a single Redis, shards always have
+	// an epoch.
 	QuorumFencing bool
 
-	// FenceFloor returns a number that the next epoch of a shard must exceed, such as the highest epoch that the storage has accepted:
-	// then a Redis that has lost its data cannot issue an old epoch again. It is called before every attempt to acquire the lease of a
-	// shard, with a context that ends after RenewDeadline. After an error, other members lead the shard. To allow changes of Shards,
-	// return the highest epoch of all objects, whatever the shard. With a Redlock Manager it needs QuorumFencing. Optional.
+	// FenceFloor returns a number that a shard's next epoch must exceed, such as the highest epoch that your storage has accepted. This
+	// prevents Redis from reissuing an old epoch after data loss. It is called before every attempt to acquire a shard's lease, with a
+	// context that times out after RenewDeadline. If it fails, other members lead the shard. To allow changing Shards, return the highest
+	// epoch of all objects in all shards. With a Redlock Manager it requires QuorumFencing. Optional.
 	//
-	// Even without it, members notice when the highest epoch of their group has fallen. They then raise the counters, and ask the
-	// leaders to step down. But a member that has just started has seen no epoch.
+	// Even without FenceFloor, members notice when their group's highest epoch decreases. They then raise the counters and ask the leaders
+	// to step down. A newly started member has no earlier epoch to compare with.
 	FenceFloor func(ctx context.Context, shard int) (uint64, error)
 
-	// HealthCheck decides whether this member may lead shards. It is called every RetryPeriod, and has that long. After FailureThreshold
-	// failures in a row the member hands over all its shards, and takes none until the check passes. So if it fails for all members, no
-	// shard has a leader. Optional.
+	// HealthCheck decides whether this member may lead shards. It is called every RetryPeriod, which is also its timeout. After
+	// FailureThreshold consecutive failures the member hands over all its shards, and takes none until the check passes. If it fails on
+	// all members, no shard has a leader. Optional.
 	HealthCheck func(context.Context) error
 
-	// FailureThreshold is how many calls of HealthCheck must fail in a row before the check counts as failed. A lower number hands
-	// over sooner, but also after a short hiccup. Default: 3.
+	// FailureThreshold is the number of consecutive HealthCheck failures that make this member unhealthy. A lower value hands over sooner,
+	// but also after transient failures. Default: 3.
 	FailureThreshold int
 
-	// StopTimeout is how long Work and OnRevoked may take after Work's context has ended. Then Member.Check fails, so that a liveness
-	// probe ends the process. A shard is never released under running Work. Default: no limit, and Work that takes more than a
+	// StopTimeout is how long Work and OnRevoked may take after Work's context is cancelled. Then Member.Check fails, so that a liveness
+	// probe restarts the process. A shard is never released while its Work is running. Default: no limit, and Work that takes longer than
 	// LeaseDuration is logged.
 	StopTimeout time.Duration
 
-	// Logger gets losses, failures, and waits for members with another number of shards at level 0, every assigned shard at
-	// level 1, and events of the elections at level 2. Every line has the keys "group" and "identity". Default: only the warnings
-	// that election.Config.Logger describes, through package slog.
+	// Logger logs lost shards, failures, and waits for members with a different shard count at level 0, shard assignments at level 1, and
+	// election events at level 2. Every line has the keys "group" and "identity". Default: only the warnings that election.Config.Logger
+	// describes, through package slog.
 	Logger logr.Logger
 
-	// Registerer, if set, gets the metrics of this member while Run runs. See the package comment for their names.
+	// Registerer, if set, exposes this member's metrics during Run. See
+	// https://github.com/ndyakov/go-redlock/blob/main/docs/operating.md#metrics.
 	Registerer prometheus.Registerer
 }
 

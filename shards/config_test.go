@@ -113,7 +113,7 @@ func TestAssignmentTellsWhoLeadsWhat(t *testing.T) {
 				t.Errorf("%q leads shard %d, want %q", leader, shard, want)
 			}
 		}
-		if err := a.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "running already") {
+		if err := a.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "already running") {
 			t.Errorf("the second Run says %v", err)
 		}
 		if a.NeedLeaderElection() {

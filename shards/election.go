@@ -10,7 +10,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/candidate"
 )
 
-// ErrReassigned is the cause of Work's context, together with election.ErrStopping, if the shard is handed over to another member.
+// ErrReassigned is the cancellation cause of Work's context, together with election.ErrStopping, when the shard moves to another member.
 var ErrReassigned = errors.New("shard is reassigned to another member")
 
 // shardElection is this member's part in the election of one shard. Its plain fields belong to the goroutine of Member.Run.

@@ -7,7 +7,7 @@ import (
 
 // For returns the shard that key belongs to, from 0 to shards-1. Keys are spread evenly, and the result never changes,
 // in any version of this package: it is the 64-bit FNV-1a hash of the key, spread by Lamping and Veach's jump consistent
-// hash (https://arxiv.org/abs/1406.2294). With one shard more, only one key in shards+1 belongs to another shard than before.
+// hash (https://arxiv.org/abs/1406.2294). Adding a shard moves only one key in shards+1.
 //
 // It panics if shards is less than 1.
 func For(key string, shards int) int {

@@ -29,7 +29,7 @@ type Member struct {
 	view view // view is the latest view that the session has published.
 }
 
-// New returns a member, which does nothing before Run. An error names the field of cfg and its value.
+// New returns a Member, which does nothing until Run. An error names the invalid field and its value.
 func New(cfg Config) (*Member, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ func New(cfg Config) (*Member, error) {
 	return m, nil
 }
 
-// Run makes a Member of cfg and runs it until ctx ends. See Member.Run.
+// Run creates a Member and runs it until ctx is cancelled. See Member.Run.
 func Run(ctx context.Context, cfg Config) error {
 	m, err := New(cfg)
 	if err != nil {
@@ -62,19 +62,19 @@ func Run(ctx context.Context, cfg Config) error {
 	return m.Run(ctx)
 }
 
-// Run takes part in the group until ctx ends. It leads the shards that are assigned to this member, and calls Work for each.
+// Run joins the group until ctx is cancelled. It leads the shards assigned to this member, and calls Work for each.
 //
-// It returns nil when ctx has ended, all Work has returned, and the shards are released. It returns an error if the Manager is closed, if
-// the Member is running already, or if Config.Registerer refuses the metrics. It retries errors of Redis. Run may be called again when it
-// has returned.
+// It returns nil once ctx is cancelled, all Work has returned, and the shards are released. It returns an error if the Manager is
+// closed, the Member is already running, or Config.Registerer rejects the metrics. It retries after Redis errors. Run may be called
+// again after it returns.
 func (m *Member) Run(ctx context.Context) error {
 	if !m.running.CompareAndSwap(false, true) {
-		return fmt.Errorf("shards %s/%s: the member is running already", m.cfg.Namespace, m.cfg.Name)
+		return fmt.Errorf("shards %s/%s: the member is already running", m.cfg.Namespace, m.cfg.Name)
 	}
 	defer m.running.Store(false)
 	if m.cfg.Registerer != nil {
 		if err := m.cfg.Registerer.Register(m.metrics); err != nil {
-			return fmt.Errorf("shards %s/%s: Config.Registerer refuses the metrics: %w", m.cfg.Namespace, m.cfg.Name, err)
+			return fmt.Errorf("shards %s/%s: Config.Registerer rejects the metrics: %w", m.cfg.Namespace, m.cfg.Name, err)
 		}
 		defer m.cfg.Registerer.Unregister(m.metrics)
 	}
@@ -84,7 +84,7 @@ func (m *Member) Run(ctx context.Context) error {
 // Start calls Run, so that a Member can be added to a controller-runtime manager.
 func (m *Member) Start(ctx context.Context) error { return m.Run(ctx) }
 
-// NeedLeaderElection returns false, because members also work on replicas that do not lead the controller-runtime manager.
+// NeedLeaderElection returns false, so that controller-runtime runs the Member on every replica.
 func (m *Member) NeedLeaderElection() bool { return false }
 
 // Check is a health check. It fails if Work or OnRevoked still runs one LeaseDuration after its shard was lost, or after

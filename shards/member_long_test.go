@@ -101,7 +101,7 @@ func TestMembersWithAnotherNumberOfShardsWait(t *testing.T) {
 			}
 		}
 		time.Sleep(10 * retryPeriod)
-		wantLog("Waiting for members with another number of shards to end")
+		wantLog("Waiting for members with a different shard count to stop")
 		if counts := g.counts(); counts["a"] != 6 || counts["b"] != 6 || counts["c"]+counts["d"] != 0 {
 			t.Errorf("while members with 12 shards work, the others have %v", counts)
 		}
@@ -113,7 +113,7 @@ func TestMembersWithAnotherNumberOfShardsWait(t *testing.T) {
 		old[1].link.Silence()
 		time.Sleep(leaseDuration + 2*retryPeriod)
 		g.wantEven(2)
-		wantLog("Members with another number of shards have ended")
+		wantLog("Members with a different shard count have stopped")
 		old[1].link.Mend()
 		time.Sleep(10 * retryPeriod)
 		g.wantEven(2)

@@ -25,7 +25,7 @@ func newMetrics(m *Member) *metrics {
 			func() int { return len(m.Assignment().Owned) }),
 		gauge("wanted", "Shards that are assigned to this member. 'name' is the group.",
 			m.countAssigned),
-		gauge("unled", "Shards that nobody leads, as far as this member knows. 'name' is the group.",
+		gauge("unled", "Shards without a leader, as far as this member knows. 'name' is the group.",
 			m.countUnled),
 		gauge("stopping_seconds", "Longest time since Work was told to stop, while it has not returned. 'name' is the group.",
 			func() int { _, d := m.slowestToStop(); return int(d.Seconds()) }),

@@ -184,11 +184,11 @@ func (s *session) admit(announced entry) {
 	case s.admitted:
 	case len(others) > 0:
 		if !s.waiting {
-			s.logger.Info("Waiting for members with another number of shards to end", "shards", s.cfg.Shards)
+			s.logger.Info("Waiting for members with a different shard count to stop", "shards", s.cfg.Shards)
 		}
 		s.waiting = true
 	case announced.Waiting:
-		s.logger.Info("Members with another number of shards have ended", "shards", s.cfg.Shards)
+		s.logger.Info("Members with a different shard count have stopped", "shards", s.cfg.Shards)
 		s.waiting = false                                // This member announces the change before it is admitted.
 		s.early = time.Now().Add(s.cfg.RetryPeriod / 16) // Other members that have waited begin now too.
 	default:
