@@ -1,8 +1,11 @@
 package redlock
 
 import (
+	"context"
 	"errors"
 	"net"
+	"runtime/pprof"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -156,36 +159,72 @@ func TestFailedRenewalsUseNoMoreMemoryThanOne(t *testing.T) {
 	})
 }
 
-// The first lease begins while another goroutine asks for the channel. The held mutex makes both wait in this order.
+// The first lease begins while another goroutine asks for the channel. This needs real time, as sync.Mutex ignores a bubble's clock.
 func TestReleaseRequestedDuringTheFirstAcquisition(t *testing.T) {
-	client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:1"})
+	client := redis.NewClient(&redis.Options{Dialer: func(context.Context, string, string) (net.Conn, error) { return nil, errDial }})
 	defer client.Close()
 	m, err := New(client)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer m.Close()
-	for range 10 {
+	for range 1000 {
 		l := m.NewLock("k")
 		tm := &term{l: l, lease: newLease(l, 1), from: boottime.Now()}
-		channel, acquired := make(chan (<-chan struct{}), 1), make(chan bool, 1)
-		l.mu.Lock()
-		go func() { channel <- l.ReleaseRequested() }()
-		time.Sleep(2 * time.Millisecond)
-		go func() { acquired <- l.hold(tm, time.Minute) }()
-		time.Sleep(2 * time.Millisecond)
-		l.mu.Unlock()
-		l.mu.Lock()
-		time.Sleep(2 * time.Millisecond)
-		l.mu.Unlock()
-		<-acquired
-		requested := <-channel
+		var requested <-chan struct{}
+		hasRaced := interleave(t, l, func() { requested = l.ReleaseRequested() }, func() { l.hold(tm, time.Hour) })
 		tm.recordReleaseRequest()
 		select {
 		case <-requested:
 		default:
 			t.Fatal("the release was requested, and the channel is not closed")
 		}
-		l.endTerm(tm, released, ErrNotHeld)
+		if l.endTerm(tm, released, ErrNotHeld); hasRaced {
+			return
+		}
 	}
+	t.Fatal("the acquisition never came during the call of ReleaseRequested")
+}
+
+// interleave calls both functions, and tries to give second the mutex of a new Lock as soon as first unlocks it. It reports whether that
+// has worked. Both functions must set l.term.
+//
+// A sync.Mutex serves its waiters in order once a waiter has waited for a millisecond, was woken, and has found it locked again.
+func interleave(t *testing.T, l *Lock, first, second func()) bool {
+	done := make(chan struct{}, 2)
+	l.mu.Lock()
+	for i, call := range []func(){first, second} {
+		go func() { call(); done <- struct{}{} }()
+		awaitMutexWaiters(t, i+1)
+	}
+	time.Sleep(2 * time.Millisecond)
+	l.mu.Unlock()
+	l.mu.Lock()
+	bothStillWait := l.term == nil
+	if bothStillWait {
+		awaitMutexWaiters(t, 2)
+	}
+	l.mu.Unlock()
+	<-done
+	<-done
+	return bothStillWait
+}
+
+// awaitMutexWaiters waits until n goroutines of interleave are blocked on a mutex.
+func awaitMutexWaiters(t *testing.T, n int) {
+	for range 10_000 {
+		var stacks strings.Builder
+		_ = pprof.Lookup("goroutine").WriteTo(&stacks, 2)
+		waiting := 0
+		for stack := range strings.SplitSeq(stacks.String(), "\n\n") {
+			if strings.Contains(stack, "[sync.Mutex.Lock") && strings.Contains(stack, "redlock.interleave") {
+				waiting++
+			}
+		}
+		if waiting == n {
+			return
+		}
+		time.Sleep(time.Millisecond)
+	}
+	t.Fatalf("fewer than %d goroutines wait for the mutex", n)
 }

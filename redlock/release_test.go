@@ -33,24 +33,27 @@ func TestReleaseWithAnEndedContextReleases(t *testing.T) {
 }
 
 func TestReleaseWithAnEndedContextHasATimeout(t *testing.T) {
-	onRealServers(t, func(t *testing.T, s *site) {
+	inVirtualTime(t, func(t *testing.T, w world) {
 		const ot = 500 * time.Millisecond
-		l := s.manager(t, redlock.Config{OperationTimeout: ot}, withReadTimeout(-1)).NewLock(redistest.Key(t))
+		p := w.instanceWithReadTimeout(t, -1, redlock.Config{OperationTimeout: ot, Expiry: time.Minute})
+		l := p.NewLock("k")
 		must.Succeed(t, l.TryLock(t.Context()))
+		synctest.Wait()
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		for _, p := range s.proxies {
-			p.Hold(redistest.Both)
-		}
+		p.each(func(link *bubble.Link) { link.Hold(bubble.Both) })
+		begin := time.Now()
 		err := l.Unlock(ctx)
+		if took := time.Since(begin); took != ot {
+			t.Errorf("Unlock returns after %v, want the OperationTimeout of %v", took, ot)
+		}
 		wantIs(t, err, redlock.ErrLockLost) // nobody confirmed that it was still there
 		if l.Held() {
 			t.Error("it is still held")
 		}
-		for _, p := range s.proxies {
-			p.Release(redistest.Both)
-		}
-		s.wantFree(t, l.Key())
+		p.each(func(link *bubble.Link) { link.Release(bubble.Both) })
+		time.Sleep(5 * time.Second) // much less than the Expiry
+		w.wantFree(t, "k")
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/tools/leaderelection"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
@@ -57,9 +58,29 @@ func TestOnlyAHealthyElectorLeads(t *testing.T) {
 // In a MultiLock the elector would otherwise take the other lock.
 func TestFreeLeaseIsAnErrorUntilTheHealthCheckRunsAndPasses(t *testing.T) {
 	redisnodes.InBoth(t, func(t *testing.T, s servers) {
-		lock := newLockOf(t, resourcelock.Config{Manager: s.Manager(t), Name: "name", HealthCheck: func(context.Context) error { return nil }})
+		var passes atomic.Bool
+		var calls atomic.Int32
+		lock := newLockOf(t, resourcelock.Config{Manager: s.Manager(t), Name: "name", HealthCheck: func(context.Context) error {
+			if calls.Add(1); !passes.Load() {
+				return errors.New("no database")
+			}
+			return nil
+		}})
 		if _, _, err := lock.Get(t.Context()); err == nil || !strings.Contains(err.Error(), "Lock.Context or mgr.Add(lock)") {
-			t.Errorf("Get returns %v", err)
+			t.Errorf("before the check runs, Get returns %v", err)
+		}
+
+		ctx, cancel := lock.Context(t.Context())
+		defer cancel()
+		time.Sleep(2 * retryPeriod)
+		if _, _, err := lock.Get(ctx); err == nil || !strings.Contains(err.Error(), "HealthCheck") || calls.Load() == 0 {
+			t.Errorf("after %d failed checks, Get returns %v", calls.Load(), err)
+		}
+
+		passes.Store(true)
+		time.Sleep(2 * retryPeriod)
+		if _, _, err := lock.Get(ctx); !apierrors.IsNotFound(err) {
+			t.Errorf("after the check has passed, Get returns %v; want NotFound, so that the elector creates the lease", err)
 		}
 	})
 }
