@@ -169,8 +169,8 @@ func TestTriggersWaitForTheRunInProgressAndGiveOneRun(t *testing.T) {
 		w.must(b.scheduler.Trigger) // the tick waits for this one
 		w.sleepUntil(150 * time.Minute)
 		w.wantRuns(time.Minute, 60, 65, 115, 120)
-		if runs := a.status(t).Runs; runs[1].Start.Before(runs[0].End) || runs[3].Start.Before(runs[2].End) {
-			t.Errorf("runs overlap: %+v", runs)
+		if runs := a.status(t).Runs; len(runs) != 4 || runs[1].Start.Before(runs[0].End) || runs[3].Start.Before(runs[2].End) {
+			t.Errorf("want four runs that do not overlap: %+v", runs)
 		}
 	})
 }

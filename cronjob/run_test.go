@@ -3,7 +3,9 @@ package cronjob
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -123,6 +125,53 @@ func TestErrorOfAnInterruptedRunIsLogged(t *testing.T) {
 		w.sleepUntil(61 * time.Minute)
 		if r.stop(); !w.hasLogged("stopped at invoice 42") {
 			t.Error("the error is not logged")
+		}
+	})
+}
+
+func TestTickWaitsForTheRunInProgressOnAnyReplica(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		w.leaseDuration = longLease
+		job := w.job(aligned(10*time.Minute), 12*time.Minute)
+		work := job.Run
+		var running atomic.Int32
+		job.Run = func(ctx context.Context, tick time.Time, fence uint64) error {
+			defer running.Add(-1)
+			if running.Add(1) > 1 {
+				t.Errorf("two runs overlap at %v", time.Since(w.midnight))
+			}
+			return work(ctx, tick, fence)
+		}
+		w.start(0, job)
+		w.start(-time.Second, job)
+		w.sleepUntil(22*time.Minute + time.Second)
+		w.wantRuns(time.Minute, 10, 20)
+	})
+}
+
+func TestRunThatLosesItsLeaseIsTakenOverAndHasNotFailed(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		r := w.start(0, w.job(hourly, time.Minute))
+		w.sleepUntil(time.Hour + time.Second)
+		for _, s := range w.servers {
+			s.Del("{/job}:lease")
+		}
+		w.sleepUntil(65 * time.Minute)
+		w.wantRuns(time.Hour, 1, 1)
+		if got := resultsOf(r.status(t)); !slices.Equal(got, []Result{Interrupted, Succeeded}) || r.metric("failed_total") != 0 {
+			t.Errorf("the results are %v, and %v failures are counted", got, r.metric("failed_total"))
+		}
+	})
+}
+
+func TestStoppingReplicaEndsItsRunAfterTheGracePeriod(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		r := w.start(0, w.job(hourly, time.Minute))
+		w.sleepUntil(time.Hour + time.Second)
+		began := time.Now()
+		r.stop()
+		if took := time.Since(began); took.Truncate(time.Second) != 20*time.Second {
+			t.Errorf("the run has ended %v after the stop, want 20s", took)
 		}
 	})
 }

@@ -125,6 +125,10 @@ func TestRunOfADeadProcessIsTakenOverUpToTheLimit(t *testing.T) {
 					r.crash()
 					r = w.start(0, job)
 				}
+				w.sleepUntil(90 * time.Minute)
+				if last := r.lastRun(t); last.Outcome != runs.Failed {
+					t.Errorf("the abandoned tick counts as %s, want failed", last.Outcome)
+				}
 				w.sleepUntil(2*time.Hour + 5*time.Minute)
 				if w.wantRuns(time.Hour, want...); !w.hasLogged(errAbandoned.Error()) {
 					t.Error("the tick is dropped in silence")

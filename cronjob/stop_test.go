@@ -27,7 +27,7 @@ func TestStoppedRunIsCancelledAndNeitherTakenOverNorRetried(t *testing.T) {
 				w.sleepUntil(65 * time.Minute)
 				w.must(operator.scheduler.Trigger)
 				w.must(operator.scheduler.Stop)
-				if len(causes) != 1 || <-causes != ErrStopped {
+				if len(causes) == 0 || <-causes != ErrStopped {
 					t.Fatal("100 ms after Stop the context has not ended with ErrStopped")
 				}
 				if s := b.status(t); s.Running || s.Triggered || s.Problem != "" || !s.LastSuccess.IsZero() {

@@ -2,7 +2,7 @@ package main
 
 import "slices"
 
-// mutants are the broken variants of the library. Each breaks one rule of exclusion or of the order of epochs.
+// mutants are the broken variants of the library. Each breaks one rule, most often of exclusion or of the order of epochs.
 var mutants = append([]mutant{
 	// Exclusion: who acquires.
 	{"quorum off by one", "redlock.TestSilentMajorityIsNotContention", "redlock/internal/quorum/quorum.go", []string{
@@ -254,10 +254,10 @@ var mutants = append([]mutant{
 		"	t.running.Wait()\n",
 		""}},
 
-	// Exclusion: the ticks of jobs.
-	{"a tick runs twice", "cronjob.TestTickRunsOnceWhateverTheClocksAndSendsNothingInBetween", "cronjob/plan.go", []string{
-		"		l.Waiting = time.Time{}\n		l.beginRun(tick, job, f)\n",
-		"		if l.Tick.Equal(tick) {\n			l.Waiting = time.Time{}\n		}\n		l.beginRun(tick, job, f)\n"}},
+	// Requests to release. The test depends on how sync.Mutex orders its waiters, so this mutant shows that it still hits its race.
+	{"a channel from during the first acquisition is never closed", "redlock.TestReleaseRequestedDuringTheFirstAcquisition", "redlock/release_request.go", []string{
+		"	return l.latestTerm().request.channel()\n",
+		"	t := l.latestTerm()\n	l.mu.Unlock()\n	l.mu.Lock()\n	return t.request.channel()\n"}},
 
 	// Ranks.
 	{"a free lease goes to the fastest", "election.TestFreeLeaseGoesToTheBestCandidate", scripts + "delayed_acquire.lua", []string{
@@ -328,4 +328,4 @@ var mutants = append([]mutant{
 	{"a proposed fence counts as agreed although a node knows a higher one", "redlock.TestTokenOfTheSecondRoundReplacesTheFirst", "redlock/agree.go", []string{
 		"	agreed := t.fence == a.floor\n",
 		"	agreed := true\n"}},
-}, slices.Concat(orLeaseMutants, crashMutants, apiServerMutants, fencedMutants, watchdogMutants, leftoverMutants, endingMutants)...)
+}, slices.Concat(orLeaseMutants, crashMutants, apiServerMutants, fencedMutants, watchdogMutants, leftoverMutants, endingMutants, jobMutants)...)
