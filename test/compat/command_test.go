@@ -86,7 +86,7 @@ func usage(t *testing.T, v version) (all []string) {
 		must.Succeed(t, err)
 		return regexp.MustCompile(pattern).FindAllStringSubmatch(string(help), -1)
 	}
-	for _, sub := range find(`(?m)^  ([a-z][a-z-]*) +[A-Z]`) {
+	for _, sub := range find(`(?m)^  ([a-z][a-z-]*) +[A-Z][a-z]`) {
 		all = append(all, sub[1])
 		for _, flag := range find(`(?m)^  (?:(-\w), |    )(--[\w-]+)`, sub[1]) {
 			all = append(all, sub[1]+" "+flag[2], strings.TrimSpace(sub[1]+" "+flag[1]))
