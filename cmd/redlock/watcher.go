@@ -64,7 +64,7 @@ func (w *watcher) read(ctx context.Context) (_ observation, isSettled bool, _ er
 	switch wasJob := w.shown != nil && w.shown.isJob; {
 	case err != nil:
 		return observation{}, false, err
-	case last == nil && wasJob && !job.IsRedlockRun(ctx, w.manager, w.keys, h):
+	case last == nil && wasJob && !job.IsRedlockRun(ctx, w.manager, w.keys, h, runs.LastRun{}):
 		return observation{isJob: true}, true, nil
 	case !job.Is(last, h):
 		return observation{holder: h}, true, nil
@@ -72,7 +72,8 @@ func (w *watcher) read(ctx context.Context) (_ observation, isSettled bool, _ er
 		// If the epochs differ, the run has begun between the two reads.
 		return observation{holder: h, last: last, isJob: true}, h.Epoch == last.Fence, nil
 	default:
-		return observation{last: last, isJob: true}, !job.IsRedlockRun(ctx, w.manager, w.keys, h) || h.Epoch != last.Fence, nil
+		awaitsExitCode := h.Epoch == last.Fence && job.IsRedlockRun(ctx, w.manager, w.keys, h, last.LastRun)
+		return observation{last: last, isJob: true}, !awaitsExitCode, nil
 	}
 }
 

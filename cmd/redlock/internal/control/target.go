@@ -43,9 +43,9 @@ type target struct {
 func (t *target) read(ctx context.Context) error {
 	m := t.manager
 	t.holder, _ = candidate.Read(ctx, m, t.keys) // The holder only makes the answer more precise, so an error does not matter.
-	t.isRedlockRun = job.IsRedlockRun(ctx, m, t.keys, t.holder)
 	s, err := runs.ReadState(ctx, m, t.keys)
 	t.record, t.last, t.control = s.Record, s.Shown(), s.Requests()
+	t.isRedlockRun = job.IsRedlockRun(ctx, m, t.keys, t.holder, t.last)
 	if candidate.IsNoPermission(err) {
 		return fmt.Errorf("cannot read %s: the Redis user needs ~%s*: %w", t.name, t.keys.ControlLock, err)
 	}

@@ -53,7 +53,7 @@ func termOf(last *runs.Summary) redlock.Term {
 
 // IsRedlockRun reports whether redlock run holds the lease of a job. The command takes the lease through an election, so the leader of an
 // election with the job's name looks like redlock run too.
-func IsRedlockRun(ctx context.Context, m *redlock.Manager, keys candidate.Keys, h candidate.Holder) bool {
+func IsRedlockRun(ctx context.Context, m *redlock.Manager, keys candidate.Keys, h candidate.Holder, last runs.LastRun) bool {
 	if !h.Held() {
 		return false
 	}
@@ -62,8 +62,12 @@ func IsRedlockRun(ctx context.Context, m *redlock.Manager, keys candidate.Keys, 
 	}
 	// Elections count in Epoch, and jobs in Go count in Fence. A counter that cannot be read counts as 0.
 	hasReached := func(counter string) bool {
-		last, _ := m.LastToken(ctx, counter)
-		return last >= h.Epoch
+		token, _ := m.LastToken(ctx, counter)
+		return token >= h.Epoch
 	}
-	return hasReached(keys.Epoch) && !hasReached(keys.Fence)
+	if !hasReached(keys.Epoch) {
+		return false
+	}
+	// redlock epoch --raise raises both counters. Then only a schedule shows that the job is in Go.
+	return !last.IsScheduled() || !hasReached(keys.Fence)
 }

@@ -148,7 +148,7 @@ func (r *Reader) Read(ctx context.Context, namespace, name string) (Election, er
 		}
 	}
 	s.isJob = job.Is(s.LastRun, h)
-	s.isRedlockRun = s.isJob && job.IsRedlockRun(ctx, r.Manager, keys, h)
+	s.isRedlockRun = s.isJob && job.IsRedlockRun(ctx, r.Manager, keys, h, s.LastRun.LastRun)
 	if h.IsCopy || !h.Held() && !s.isJob {
 		s.KubernetesLease = orlease.Read(ctx, r.Manager, s.name())
 	}
