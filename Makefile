@@ -59,10 +59,10 @@ test-long: redis-server prometheus sqlite3 interpreters tini systemd-analyze ## 
 	$(GO) test -tags long $(USUAL) -p 2 $(TESTFLAGS) $(SUITES)
 	$(GO) -C examples/cron test $(USUAL) $(TESTFLAGS) ./...
 
-# test-servers runs test/clients with the race detector.
+# The race detector slows the simulations severalfold, so they get more time. test-servers runs test/clients with it.
 .PHONY: test-race
 test-race: c-compiler ## the same with the race detector
-	@$(MAKE) --no-print-directory test-long TESTFLAGS="$(RACE) $(TESTFLAGS)" SUITES="$(filter-out %/test/clients,$(SUITES))"
+	@$(MAKE) --no-print-directory test-long TESTFLAGS="$(RACE) -timeout 30m $(TESTFLAGS)" SUITES="$(filter-out %/test/clients,$(SUITES))"
 
 .PHONY: test-versions
 test-versions: redis-server ## the library with the newest go-redis, client-go and controller-runtime (UPDATE=1: look for newer ones), and the oldest Go; downloads the Go that client-go needs
