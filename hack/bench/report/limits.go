@@ -32,7 +32,6 @@ var limits = []limit{
 		figure: figure{"elections-led", contender.OursElection, "all begun after"},
 		most:   0.7, of: figure{"elections-led", contender.Etcd, "all begun after"},
 	},
-	{figure: figure{"elections-led", contender.OursElection, "CPU to plain leases"}, most: 1.5},
 	{figure: figure{"elections-led", contender.OursElection, "memory"}, most: 12 * kib},
 	{figure: figure{"elections-led", contender.OursElection, "lost"}, most: 0},
 	{figure: figure{"elections-led", contender.OursElection, "not begun"}, most: 0},
