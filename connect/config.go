@@ -88,7 +88,7 @@ func (c *Config) settings() []*setting {
 	}
 	return []*setting{
 		{name: "redis", kind: "stringArray", get: func() string { return "" }, parse: c.addAddresses,
-			usage: "`address` of Redis: host:port, redis://host:port/db, rediss://... (TLS), unix:///path, " +
+			usage: "Redis `address`: host:port, redis://host:port/db, rediss://... (TLS), unix:///path, " +
 				"redis-sentinel://host,host,host?master_name=NAME or redis-cluster://host,host; give three or more independent ones for Redlock"},
 		text(&c.User, "user", "`name` of the Redis user"),
 		text(&c.PasswordFile, "password-file", "`file` with the password; or set REDLOCK_PASSWORD"),
@@ -198,7 +198,7 @@ func (c *Config) checkAddressTTL(addresses []address) error {
 func (c *Config) addresses() (all []address, err error) {
 	name := c.nameOf("redis", "Addresses")
 	if len(c.Addresses) == 0 {
-		return nil, fmt.Errorf("%s is empty: give the address of Redis", name)
+		return nil, fmt.Errorf("%s is empty: give the Redis address", name)
 	}
 	if err := checkNodeCount(len(c.Addresses)); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)

@@ -112,7 +112,7 @@ func (s *Scheduler) startWorker(j Job) error {
 	w := s.newWorker(j)
 	if s.cfg.Registerer != nil {
 		if err := s.cfg.Registerer.Register(collector{w}); err != nil {
-			return fmt.Errorf("cronjob: Config.Registerer refuses the metrics of job %q: %w", j.Name, err)
+			return fmt.Errorf("cronjob: Config.Registerer rejected the metrics of job %q: %w", j.Name, err)
 		}
 	}
 	session.byName[j.Name] = w

@@ -111,7 +111,7 @@ func (e *Elector) run(ctx context.Context, loop func(*redlock.Watch) error) erro
 	e.failure.Store(nil)
 	if e.metrics != nil {
 		if err := e.cfg.Registerer.Register(e.metrics); err != nil {
-			return fmt.Errorf("election %s: Config.Registerer refuses the metrics: %w", e.lease, err)
+			return fmt.Errorf("election %s: Config.Registerer rejected the metrics: %w", e.lease, err)
 		}
 		defer e.cfg.Registerer.Unregister(e.metrics)
 	}

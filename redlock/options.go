@@ -168,7 +168,7 @@ func (m *Manager) checkFencing(key string, o *lockOptions) error {
 	case fenced && o.counterKey == "":
 		return invalid(option, `""`, "the counter needs a key")
 	case fenced && o.counterKey == key:
-		return invalid(option, fmt.Sprintf("%q", key), "the counter needs another key than the lease")
+		return invalid(option, fmt.Sprintf("%q", key), "the counter needs another key, not the lease's")
 	case o.fenceFloor != nil && !fenced:
 		return invalid("WithFenceFloor", "given alone", "it needs WithFencingToken or WithQuorumFencing")
 	}

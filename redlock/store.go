@@ -21,7 +21,7 @@ import (
 func (l *Lock) Store(ctx context.Context, key, value string, ttl time.Duration) error {
 	switch t, s := l.current(); {
 	case l.opts.counterKey == "" || key == l.key || key == l.opts.counterKey:
-		return invalid("key", strconv.Quote(key), "Store needs a Lock with fencing tokens, and another key than its own")
+		return invalid("key", strconv.Quote(key), "Store needs a Lock with fencing tokens, and a key other than its own")
 	case ttl != 0 && ttl < time.Millisecond:
 		return invalid("ttl", ttl, "it must be 0, or at least 1ms")
 	case s != held:

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -156,12 +155,12 @@ func writeSetup(w io.Writer, s doctor.Setup) {
 		fmt.Fprintf(w, "\n%s\n", s.Advice)
 	}
 	if s.Risk != "" {
-		fmt.Fprintf(w, "\nLeft to chance: %s\n", s.Risk)
+		fmt.Fprintf(w, "\nRemaining risk: %s\n", s.Risk)
 	}
 }
 
 func writeList(w io.Writer, texts []string) {
 	for _, text := range texts {
-		fmt.Fprint(w, output.Line("- "+strings.Join(strings.Fields(text), " ")))
+		fmt.Fprint(w, output.Line("- "+output.OneLine(text)))
 	}
 }

@@ -24,7 +24,7 @@ func TestDoctorOffersOnlyWhatTheServerHas(t *testing.T) {
 	at := func(traits redistest.Traits) []string {
 		return []string{"--redis", "redis-cluster://" + redistest.NewService(t, cluster, traits).Addr(), "--volatile"}
 	}
-	wantNone(t, examine(t, at(withTwoReplicas(redistest.Traits{})), exit.Failure, "\n  --volatile --replica-acks=1\n"), "Left to chance", "shards")
+	wantNone(t, examine(t, at(withTwoReplicas(redistest.Traits{})), exit.Failure, "\n  --volatile --replica-acks=1\n"), "Remaining risk", "shards")
 
 	withoutWait := redistest.Traits{Missing: []string{"WAIT"}}
 	wantNone(t, examine(t, at(withoutWait), 0, "has no WAIT"), "--replica-acks")
@@ -40,5 +40,5 @@ func TestDoctorOffersOnlyWhatTheServerHas(t *testing.T) {
 func TestDoctorOffersNoAddressTTLForSentinel(t *testing.T) {
 	d := redistest.StartSentinel(t)
 	address := "redis-sentinel://" + strings.Join(d.Addrs(), ",") + "?master_name=" + d.Name()
-	wantNone(t, examine(t, []string{"--redis", address, "--volatile"}, 0, "it has one replica", "Left to chance"), "--address-ttl")
+	wantNone(t, examine(t, []string{"--redis", address, "--volatile"}, 0, "it has one replica", "Remaining risk"), "--address-ttl")
 }

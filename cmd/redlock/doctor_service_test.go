@@ -42,7 +42,7 @@ func followAdvice(t *testing.T, args []string, wantFlags string, more ...string)
 func TestDoctorGivesALineThatWorksForAClusterBehindOneAddress(t *testing.T) {
 	address := redistest.NewService(t, redistest.StartClusterOfOne(t), withTwoReplicas(redistest.Serverless)).Addr()
 	out := examine(t, []string{"--redis", address, "--volatile"}, exit.Failure,
-		"give its address as redis-cluster://"+address, "Left to chance", "has no WAIT", "cannot tell this server from its replica", "has no CONFIG GET")
+		"give its address as redis-cluster://"+address, "Remaining risk", "has no WAIT", "cannot tell this server from its replica", "has no CONFIG GET")
 	wantNone(t, out, "NewClusterClient", "--address-ttl", "--replica-acks", "+config|get", "+info", "safe")
 
 	examine(t, []string{"--redis", address, "--address-ttl=30s"}, exit.Failure, "leave out --address-ttl")

@@ -78,7 +78,7 @@ func (g *globals) prepare(cmd *cobra.Command, args []string) error {
 		return fmt.Errorf("--log-format is %q: it can be text or json", g.logFormat)
 	}
 	if unknown := settings.UnknownVariables(known); len(unknown) > 0 && !isStartedByCron(flags) {
-		g.log.Info("Ignoring variables that are no settings", "variables", unknown)
+		g.log.Info("Ignoring variables that are not settings", "variables", unknown)
 	}
 	if !hasTrait(cmd, runsCommand) {
 		interrupt.EndAtNextSignal(cmd.Context())
@@ -153,9 +153,9 @@ func (g *globals) candidateKeys(name string) (candidate.Keys, error) {
 	switch {
 	case !cut || before == "" || g.namespace != "" && g.namespace != before:
 	case output.HasPassword(name): // The other warning would cut the password into parts that cannot be hidden.
-		output.Warn(g.log, "NAME seems to contain a password, and is stored in Redis: the address of Redis belongs in REDLOCK_REDIS")
+		output.Warn(g.log, "NAME seems to contain a password, and is stored in Redis: the Redis address belongs in REDLOCK_REDIS")
 	default:
-		output.Warn(g.log, fmt.Sprintf("%q is another election than %q with -n %q: write it alike on all machines", name, after, before))
+		output.Warn(g.log, fmt.Sprintf("%q and %q with -n %q are different elections: use the same form on all machines", name, after, before))
 	}
 	return keys, nil
 }

@@ -67,6 +67,9 @@ func wantFailure(t *testing.T, args []string, code int, texts ...string) {
 	if got != code || stdout != "" || strings.Count(stderr, "\n") != 1 || !strings.HasPrefix(stderr, "redlock: ") {
 		t.Errorf("%q: exit code %d, want %d; stdout %q, stderr %q", args, got, code, stdout, stderr)
 	}
+	if strings.HasPrefix(stderr, "redlock: redlock: ") {
+		t.Errorf("%q: the error repeats its prefix: %q", args, stderr)
+	}
 	for _, text := range texts {
 		if !strings.Contains(stderr, text) {
 			t.Errorf("%q: the error is %q, without %q", args, stderr, text)

@@ -34,7 +34,7 @@ func TestRunHandsOverWhenItsHealthURLFailsAndBackOnRequest(t *testing.T) {
 	b := run("--identity=b")
 	code.Store(http.StatusInternalServerError)
 	b.awaitOutput("leading under epoch 2\n")
-	if code, _, stderr := runLine(t, "step-down", "job", redis, "--to=a"); code != exit.Failure || !strings.Contains(stderr, "anybody could lead") {
+	if code, _, stderr := runLine(t, "step-down", "job", redis, "--to=a"); code != exit.Failure || !strings.Contains(stderr, "any candidate could lead") {
 		t.Errorf("a handover to an unhealthy candidate: exit code %d: %s", code, stderr)
 	}
 	code.Store(http.StatusOK)

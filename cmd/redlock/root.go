@@ -84,7 +84,8 @@ func execute(ctx context.Context, signals *interrupt.Router, args []string, stdo
 		err = signalled
 	}
 	if !exit.IsStatus(err) {
-		fmt.Fprint(g.stderr, output.Line("redlock: "+output.OneLine(err.Error())))
+		text := strings.TrimPrefix(output.OneLine(err.Error()), "redlock: ") // The library's errors have the same prefix.
+		fmt.Fprint(g.stderr, output.Line("redlock: "+text))
 	}
 	return exit.Code(err)
 }

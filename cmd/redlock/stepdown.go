@@ -101,7 +101,7 @@ func (h handover) run(ctx context.Context, r *status.Reader, n scan.Name, w io.W
 	}
 	h.writeResult(w, leader, next)
 	if h.to != "" && !h.isWanted(next.Identity) {
-		return fmt.Errorf("--to is %q, and no such candidate has come in time, so anybody could lead: check that it runs and is healthy", h.to)
+		return fmt.Errorf("--to is %q, but it did not take over in time, so any candidate could lead: check that it is running and healthy", h.to)
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func Forget(ctx context.Context, t target) (string, error) {
 	case err != nil:
 		return "", fmt.Errorf("cannot forget %s: %w", t.name, err)
 	default:
-		return "is forgotten; a replica or a crontab that still has it begins it anew", nil
+		return "is forgotten; a replica or a crontab that still has it creates it again", nil
 	}
 }
 

@@ -47,7 +47,7 @@ func (t target) isRunByAnother() bool {
 
 func (t target) explainOtherRunner() string {
 	if t.isRedlockRun {
-		return "redlock run --once has begun it, which obeys no requests: end it with redlock step-down"
+		return "redlock run --once started it, and does not accept requests: end it with redlock step-down"
 	}
-	return "robfig/cron, gocron or an earlier release has begun it, which obeys no requests: end it in that program"
+	return "robfig/cron, gocron or an earlier release started it, and does not accept requests: end it in that program"
 }

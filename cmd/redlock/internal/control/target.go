@@ -67,7 +67,7 @@ func (t target) checkIsJob(ctx context.Context) error {
 	}
 	kind, _ := job.KindOf(ctx, t.manager, t.keys) // After an error, the name is refused as unknown.
 	if kind&scan.Election != 0 {
-		return fmt.Errorf("%s is an election, and no job: redlock step-down ends the term of its leader", t.name)
+		return fmt.Errorf("%s is an election, not a job: redlock step-down ends its leader's term", t.name)
 	}
 	return fmt.Errorf("no job %q is known in the namespace %q: redlock status -A lists all", t.name, t.namespace)
 }
@@ -78,8 +78,8 @@ func (t target) checkObeys(ctx context.Context) error {
 		return err
 	}
 	if t.last.ExitCode != nil || t.isRedlockRun {
-		return fmt.Errorf("%s is a job of redlock run --once, which obeys no requests: change its crontab, or start it by hand", t.name)
+		return fmt.Errorf("%s is a job of redlock run --once, which does not accept requests: change its crontab, or start it by hand", t.name)
 	}
-	return fmt.Errorf("%s obeys no requests, because robfig/cron, gocron or an earlier release runs it: use its own scheduler, "+
+	return fmt.Errorf("%s does not accept requests, because robfig/cron, gocron or an earlier release runs it: use its own scheduler, "+
 		"or move it to package cronjob of this release", t.name)
 }

@@ -20,7 +20,7 @@ import (
 func CheckName(what, name string) error {
 	invisible := func(r rune) bool { return unicode.IsControl(r) || r == '\u200b' || r == '\ufeff' }
 	if textfile.Trim(name) != name || strings.ContainsFunc(name, invisible) {
-		return fmt.Errorf("%s is %+q: remove the white space, quotes or invisible characters, with which it is another election", what, name)
+		return fmt.Errorf("%s is %+q: remove the white space, quotes or invisible characters, which make it a different election", what, name)
 	}
 	return nil
 }

@@ -230,7 +230,7 @@ func (r *Reader) readNodes(ctx context.Context, keys candidate.Keys, s Election)
 
 func silent(s conn.NodeState, err error) leaseOnNode {
 	return leaseOnNode{
-		Node: s.Node, State: nodeSilent, Error: strings.Join(strings.Fields(err.Error()), " "),
+		Node: s.Node, State: nodeSilent, Error: output.OneLine(err.Error()),
 		SilentFor: output.Seconds(s.SilentFor), NoticedBy: s.NoticedBy,
 	}
 }

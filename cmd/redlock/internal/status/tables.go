@@ -121,7 +121,7 @@ func writeGroup(w io.Writer, c columns, s Election) {
 		if m.Leaving {
 			leads += " (leaving, or unhealthy)"
 		} else if m.Waiting {
-			leads += " (waits for members with another number of shards)"
+			leads += " (waits for members with a different shard count)"
 		}
 		fmt.Fprint(w, output.Line(m.Identity, leads))
 	}

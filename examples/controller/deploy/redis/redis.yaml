@@ -43,7 +43,7 @@ spec:
         - name: redis
           image: redis:8
           # The password stays in its file. Redis reads a hash of it from standard input, so that no character needs quoting.
-          # The user has the rights of docs/connect.md#a-redis-user for one election.
+          # The user has the permissions in docs/connect.md#a-redis-user for one election.
           command:
             - sh
             - -ec

@@ -1,4 +1,4 @@
-# One Redis elects alone, so nobody leads while it is away.
+# The election uses only one Redis, so there is no leader while it is unavailable.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: redlock-example
