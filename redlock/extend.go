@@ -1,6 +1,7 @@
 package redlock
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -91,6 +92,15 @@ func (r *renewal) lastVotes() *votes {
 	}
 }
 
+// previousError returns the error with which a node answered the previous attempt, or nil. If the current attempt is cut short, that
+// error is the real cause, and a timeout would hide it.
+func (r *renewal) previousError(node int) error {
+	if r.votes == nil || !r.votes.Nodes[node].Answered {
+		return nil
+	}
+	return r.votes.Nodes[node].Err
+}
+
 // finish ends r. The caller holds Lock.mu.
 func (r *renewal) finish(t *term, err error) {
 	if t.renewal == r {
@@ -158,8 +168,9 @@ func (l *Lock) abandonRenewal(t *term, r *renewal, why error) {
 	}
 	then := func() {}
 	if r.attempt != nil {
+		verdict := r.attempt.votes.Close(func(node int) error { return cmp.Or(r.previousError(node), why) })
 		r.votes = &r.attempt.votes
-		if r.votes.Close(func(int) error { return why }) != quorum.Granted && r.retryFor == 0 {
+		if verdict != quorum.Granted && r.retryFor == 0 {
 			then = l.loseByRenewal(t, r)
 		}
 	}

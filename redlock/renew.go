@@ -165,7 +165,14 @@ func (t *term) handleTimeout(now boottime.Instant) (then func()) {
 		r.dueAt = later // A command was sent late, and gets more time.
 		return nil
 	}
-	switch a.votes.Close(func(node int) error { return transport.NoAnswerTo(&a.commands[node], min(bound, now.Sub(a.from))) }) {
+	waited := min(bound, now.Sub(a.from))
+	whyUnanswered := func(node int) error {
+		if err := r.previousError(node); err != nil && waited < bound {
+			return err
+		}
+		return transport.NoAnswerTo(&a.commands[node], waited)
+	}
+	switch a.votes.Close(whyUnanswered) {
 	case quorum.Refused:
 		return t.l.loseByRenewal(t, r)
 	case quorum.Granted:
