@@ -89,7 +89,8 @@ func TestRunOnceContinuesTheTokensOfAJobInGo(t *testing.T) {
 	if code, out := once.code(), once.stdout.String()+once.stderr.String(); code != 0 || !strings.Contains(out, fmt.Sprintf("epoch %d.", token+1)) || strings.Contains(out, "counter") {
 		t.Errorf("after the token %d it ends with %d:\n%s", token, code, out)
 	}
-	if next := runGoJob(t, s, "job"); next != token+2 {
+	// If the command has covered the next tick, the job may first use one token to store its schedule again.
+	if next := runGoJob(t, s, "job"); next != token+2 && next != token+3 {
 		t.Errorf("after the tokens %d and %d the job has %d", token, token+1, next)
 	}
 }
