@@ -51,7 +51,10 @@ func (s *andLeaseStore) areBothFree(ctx context.Context) (bool, time.Duration, e
 	case !s.follower.IsExpired():
 		return false, s.cfg.PollPeriod, nil
 	case holder.Held():
-		s.leader = holder
+		// A leader releases its Lease before Redis. If it looked like a new leader in between, the elector would sleep through the release.
+		if holder.HolderIdentity != s.leader.HolderIdentity {
+			s.leader = holder
+		}
 		s.candidate.RecordLeader(holder)
 	}
 	return s.mayTake, holder.TTL, err
