@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
@@ -22,6 +23,7 @@ func (c *Client) Apply(ctx context.Context, obj runtime.ApplyConfiguration, opts
 	}
 	o := new(client.ApplyOptions).ApplyOptions(opts)
 	w := write{obj: given, version: given.ResourceVersion, dryRun: o.DryRun, hasEpoch: true}
+	w.reply = new(metav1.ObjectMeta)
 	w.stamping = stampingOfApply(ptr.Deref(o.Force, false))
 	w.preview = previewOf(c.keys, obj, func(u *unstructured.Unstructured) error {
 		return c.Client.Apply(ctx, client.ApplyConfigurationFromUnstructured(u), append(slices.Clip(opts), client.DryRunAll)...)
@@ -43,6 +45,7 @@ func (c *Client) Apply(ctx context.Context, obj runtime.ApplyConfiguration, opts
 				c.hide(reply)
 				return
 			}
+			w.reply.SetResourceVersion(reply.ResourceVersion)
 			c.receiveReply(reply, at)
 		})
 	}
@@ -70,6 +73,17 @@ func metadataOf(config runtime.ApplyConfiguration) (*metav1.PartialObjectMetadat
 		return nil, fmt.Errorf("fenced: reading the metadata of a %T: %w", config, err)
 	}
 	return metadata, nil
+}
+
+// unstructuredOf returns what the plain client sends for config. The converter of package runtime
+// would also read unexported fields, and panic on some.
+func unstructuredOf(config runtime.ApplyConfiguration) (*unstructured.Unstructured, error) {
+	data, err := json.Marshal(config)
+	if err != nil {
+		return nil, err
+	}
+	u := new(unstructured.Unstructured)
+	return u, utiljson.Unmarshal(data, &u.Object) // This decoder keeps large integers.
 }
 
 // setMetadata gives config the annotations and the version of from.

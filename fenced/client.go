@@ -30,7 +30,7 @@ type Client struct {
 	hides     bool
 	epoch     func(context.Context) (epoch uint64, leading bool)
 	revisions *lru.Cache // It has the revisions that the caller got last, so that a write after a read needs no further read.
-	interim   *lru.Cache // It has the revisions that a stamp's own patch has made. See refresh.
+	interim   *lru.Cache // It has the revisions between a stamp and its write. See interim.go.
 	stamped   *lru.Cache // It has the objects that a term has stamped. See skipsStamp.
 }
 
@@ -109,6 +109,7 @@ func (c *Client) Update(ctx context.Context, obj client.Object, opts ...client.U
 		return err
 	}
 	w := write{obj: obj, version: obj.GetResourceVersion(), dryRun: new(client.UpdateOptions).ApplyOptions(opts).DryRun, hasEpoch: true}
+	w.reply = obj
 	w.preview = previewOf(c.keys, obj, func(u *unstructured.Unstructured) error {
 		return c.Client.Update(ctx, u, append(slices.Clip(opts), client.DryRunAll)...)
 	})
@@ -161,7 +162,7 @@ func (c *Client) Patch(ctx context.Context, obj client.Object, patch client.Patc
 	}
 	o := new(client.PatchOptions).ApplyOptions(opts).AsPatchOptions()
 	w := parsed.describe()
-	w.obj, w.dryRun = obj, o.DryRun
+	w.obj, w.reply, w.dryRun = obj, obj, o.DryRun
 	if patch.Type() == types.ApplyPatchType {
 		w.stamping = stampingOfApply(ptr.Deref(o.Force, false))
 	}

@@ -35,11 +35,16 @@ type write struct {
 	dryRun  []string
 
 	stamping  stamping
+	deletes   bool
 	needsRead bool // A remembered revision is not enough for this write.
 	hasEpoch  bool // The request can state the epoch without knowledge of the stored object, so that the policy can check it.
 
 	// send sends the request. The request must fail if the stored object does not have the version of the condition.
 	send func(condition) error
+
+	// reply has the version of the server's reply after send, or none if that is unknown. It is nil
+	// for a request that carries no stamp: a deletion, an eviction or a binding.
+	reply metav1.Object
 
 	// preview sends the request as a dry run. It may be nil.
 	preview preview
@@ -109,9 +114,6 @@ func (c *Client) writeConditional(ctx context.Context, w write) error {
 			break
 		}
 	}
-	if failure == nil && len(w.dryRun) == 0 {
-		c.recordStamp(t, stored.uid)
-	}
 	return failure
 }
 
@@ -129,7 +131,7 @@ func (c *Client) writeAt(ctx context.Context, t term, target *unstructured.Unstr
 		at.stamp = next
 	}
 	if w.stamping == patchAfterConflict && !at.isStamped() {
-		if err := w.send(at); !apierrors.HasStatusCause(err, metav1.CauseTypeFieldManagerConflict) {
+		if err := c.sendAndRecord(ctx, t, target, w, at); !apierrors.HasStatusCause(err, metav1.CauseTypeFieldManagerConflict) {
 			return at.version, err
 		}
 	}
@@ -137,12 +139,21 @@ func (c *Client) writeAt(ctx context.Context, t term, target *unstructured.Unstr
 	if err != nil {
 		return stored.version, err
 	}
-	err = w.send(at)
-	isUnchanged := err == nil && w.obj.GetResourceVersion() == at.version
-	if at.version != at.judged && at.uid != "" && !isUnchanged {
-		c.interim.Add(revisionID{at.uid, at.version}, nil)
+	return at.version, c.sendAndRecord(ctx, t, target, w, at)
+}
+
+// sendAndRecord sends the request of w, and records what it has stored.
+func (c *Client) sendAndRecord(ctx context.Context, t term, target *unstructured.Unstructured, w write, at condition) error {
+	if err := w.send(at); err != nil || len(w.dryRun) > 0 {
+		return err
 	}
-	return at.version, err
+	hadStamp := len(at.stamp) > 0 && at.isStamped()
+	wroteStamp := w.reply != nil && w.reply.GetResourceVersion() != at.version
+	if hadStamp || wroteStamp {
+		c.recordStamp(t, at.uid)
+	}
+	c.recordInterim(ctx, target, w, at)
+	return nil
 }
 
 // stampFirst stamps the stored object if w needs that, and returns the condition for the request of w.

@@ -23,6 +23,7 @@ func (c *Client) Delete(ctx context.Context, obj client.Object, opts ...client.D
 func (c *Client) deleteConditional(ctx context.Context, obj client.Object, o client.DeleteOptions, request func(client.DeleteOptions) error) error {
 	required := ptr.Deref(o.Preconditions, metav1.Preconditions{})
 	w := write{obj: obj, version: ptr.Deref(required.ResourceVersion, ""), dryRun: o.DryRun, stamping: patchFirstIfPossible}
+	w.deletes = true
 	w.send = func(at condition) error {
 		o.Preconditions = &metav1.Preconditions{UID: required.UID, ResourceVersion: &at.version}
 		return request(o)

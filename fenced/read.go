@@ -3,9 +3,7 @@ package fenced
 import (
 	"context"
 	"slices"
-	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -19,72 +17,39 @@ func (c *Client) HidingStamps() *Client {
 	return &hiding
 }
 
-// Get reads an object with the embedded client.
+// Get reads an object with the embedded client. If a cache has this client's stamp, but not yet the
+// write that followed it, Get waits up to a second for the cache.
 func (c *Client) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
-	if err := c.Client.Get(ctx, key, obj, opts...); err != nil {
-		return err
-	}
-	if err := c.refresh(ctx, obj); err != nil {
+	read := func() error { return c.Client.Get(ctx, key, obj, opts...) }
+	if err := c.readPastInterim(ctx, obj, read); err != nil {
 		return err
 	}
 	c.receive(obj)
 	return nil
 }
 
-// List reads objects with the embedded client.
+// List reads objects with the embedded client. It waits like [Client.Get], once for all objects.
 func (c *Client) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
-	if err := c.Client.List(ctx, list, opts...); err != nil {
+	read := func() error { return c.Client.List(ctx, list, opts...) }
+	if slices.Contains(opts, client.ListOption(showStamps{})) {
+		return read()
+	}
+	if err := c.readPastInterim(ctx, list, read); err != nil {
 		return err
 	}
-	if slices.Contains(opts, client.ListOption(showStamps{})) || !meta.IsListType(list) {
-		return nil
-	}
-	var existing []runtime.Object
-	err := meta.EachListItem(list, func(item runtime.Object) error {
-		if obj, ok := item.(client.Object); ok {
-			if err := c.refresh(ctx, obj); err != nil {
-				return client.IgnoreNotFound(err)
-			}
-			c.receive(obj)
+	eachObject(list, c.receive)
+	return nil
+}
+
+// eachObject visits the items of list. A list without objects, such as a table, is no error.
+func eachObject(list client.ObjectList, visit func(metav1.Object)) {
+	_ = meta.EachListItem(list, func(item runtime.Object) error {
+		if obj, ok := item.(metav1.Object); ok {
+			visit(obj)
 		}
-		existing = append(existing, item)
 		return nil
 	})
-	if err != nil || len(existing) == meta.LenList(list) {
-		return err
-	}
-	return meta.SetList(list, existing)
 }
-
-// refresh reads obj from the server if it has our stamp, but perhaps not the write that followed. The stamp's patch starts a Reconcile,
-// which would otherwise repeat its work. If the server does not answer, obj stays as the cache has it.
-func (c *Client) refresh(ctx context.Context, obj client.Object) error {
-	id := revisionID{obj.GetUID(), obj.GetResourceVersion()}
-	if _, isInterim := c.interim.Get(id); !isInterim {
-		return nil
-	}
-	stored, err := c.targetOf(obj)
-	if err == nil {
-		ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
-		defer cancel()
-		err = c.getUncached(ctx, stored)
-	}
-	switch {
-	case apierrors.IsNotFound(err):
-		return err
-	case err != nil || stored.GetResourceVersion() == id.version: // Another read would not help.
-		c.interim.Remove(id)
-		return nil
-	}
-	if u, ok := obj.(runtime.Unstructured); ok {
-		u.SetUnstructuredContent(stored.Object)
-		return nil
-	}
-	return runtime.DefaultUnstructuredConverter.FromUnstructured(stored.Object, obj)
-}
-
-// refreshTimeout is short, because the caller expects an answer from a cache.
-const refreshTimeout = 2 * time.Second
 
 // showStamps makes List return the stamps. As an option it also reaches a Client that another client wraps.
 type showStamps struct{}

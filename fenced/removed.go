@@ -56,10 +56,16 @@ func (c *Client) skipsStamp(ctx context.Context, t term, target *unstructured.Un
 	if _, wasStamped := c.stamped.Get(stampID{at.uid, t.epoch, t.election}); !wasStamped {
 		return false
 	}
+	before, after := target.DeepCopy(), target.DeepCopy()
+	if c.getStored(ctx, before) != nil {
+		return false
+	}
+	if before.GetAnnotations()[c.keys.epoch] != "" { // A concurrent write has just stamped it.
+		return false
+	}
 	warning.Log(warning.Never, fmt.Sprintf("another client removes the stamp of package fenced from objects of kind %s, which are then "+
 		"not fenced: let it keep the annotations that begin with %s", target.GroupVersionKind().GroupKind(), c.keys.epoch))
-	before, after := target.DeepCopy(), target.DeepCopy()
-	if c.getUncached(ctx, before) != nil || w.preview(at, after) != nil {
+	if w.preview(at, after) != nil {
 		return false
 	}
 	before.SetManagedFields(nil)

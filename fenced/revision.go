@@ -30,12 +30,15 @@ type revision struct {
 	annotations map[string]string // A remembered revision has only those of the stamp.
 	uid         types.UID
 
+	isTerminating bool
+
 	// isOfDeployment says that a Deployment controls the object, and has marked it as one of its ReplicaSets.
 	isOfDeployment bool
 }
 
 func revisionOf(obj metav1.Object) revision {
 	r := revision{version: obj.GetResourceVersion(), annotations: obj.GetAnnotations(), uid: obj.GetUID()}
+	r.isTerminating = obj.GetDeletionTimestamp() != nil
 	if r.annotations["deployment.kubernetes.io/desired-replicas"] != "" {
 		owner := metav1.GetControllerOfNoCopy(obj)
 		r.isOfDeployment = owner != nil && owner.APIVersion == "apps/v1" && owner.Kind == "Deployment"
@@ -73,13 +76,7 @@ func (c *Client) recall(id revisionID) (revision, bool) {
 // read returns the present revision of target.
 func (c *Client) read(ctx context.Context, target *unstructured.Unstructured) (revision, error) {
 	stored := target.DeepCopy()
-	err := c.getUncached(ctx, stored)
-	if forbidden := err; apierrors.IsForbidden(forbidden) { // The dry run of an empty patch tells the same.
-		err = c.Client.Patch(ctx, stored, client.RawPatch(types.MergePatchType, []byte("{}")), client.DryRunAll)
-		if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) {
-			return revision{}, fmt.Errorf("%w: grant the client permission to get the object: %w", errUnreadable, forbidden)
-		}
-	}
+	err := c.getStored(ctx, stored)
 	if apierrors.IsNotFound(err) {
 		return revision{version: absent}, nil
 	}
@@ -88,6 +85,20 @@ func (c *Client) read(ctx context.Context, target *unstructured.Unstructured) (r
 	}
 	c.remember(stored)
 	return revisionOf(stored), nil
+}
+
+// getStored reads obj from the server, with permission either to get or to patch it.
+func (c *Client) getStored(ctx context.Context, obj *unstructured.Unstructured) error {
+	getErr := c.getUncached(ctx, obj)
+	if !apierrors.IsForbidden(getErr) {
+		return getErr
+	}
+	// The dry run of an empty patch tells the same.
+	err := c.Client.Patch(ctx, obj, client.RawPatch(types.MergePatchType, []byte("{}")), client.DryRunAll)
+	if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) {
+		return fmt.Errorf("%w: grant the client permission to get the object: %w", errUnreadable, getErr)
+	}
+	return err
 }
 
 // getUncached reads obj from the server. Get may ask a cache, but the Get of a subresource never does, and the subresource without a

@@ -84,7 +84,7 @@ func (s *subResource) Update(ctx context.Context, obj client.Object, opts ...cli
 	if _, err := annotationsOf(body); err != nil {
 		return err
 	}
-	w := write{obj: obj, version: body.GetResourceVersion(), dryRun: o.DryRun, stamping: patchFirst}
+	w := write{obj: obj, reply: body, version: body.GetResourceVersion(), dryRun: o.DryRun, stamping: patchFirst}
 	if o.SubResourceBody == nil {
 		w.preview = previewOf(s.of.keys, obj, func(u *unstructured.Unstructured) error {
 			return s.SubResourceClient.Update(ctx, u, append(slices.Clip(opts), client.DryRunAll)...)
@@ -108,7 +108,7 @@ func (s *subResource) Patch(ctx context.Context, obj client.Object, patch client
 		return err
 	}
 	w := parsed.describe()
-	w.obj, w.dryRun = obj, o.AsPatchOptions().DryRun
+	w.obj, w.reply, w.dryRun = obj, body, o.AsPatchOptions().DryRun
 	w.stamping, w.hasEpoch = patchFirst, false
 	if o.SubResourceBody == nil {
 		w.preview = func(at condition, u *unstructured.Unstructured) error {
@@ -132,12 +132,12 @@ func (s *subResource) Apply(ctx context.Context, obj runtime.ApplyConfiguration,
 	if err != nil {
 		return err
 	}
-	fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(cmp.Or(o.SubResourceBody, obj))
+	body, err := unstructuredOf(cmp.Or(o.SubResourceBody, obj))
 	if err != nil {
 		return err
 	}
-	body := &unstructured.Unstructured{Object: fields}
 	w := write{obj: given, version: body.GetResourceVersion(), dryRun: o.DryRun, stamping: patchFirst}
+	w.reply = new(metav1.ObjectMeta)
 	if o.SubResourceBody == nil {
 		dryRun := *o
 		dryRun.DryRun = []string{metav1.DryRunAll}
@@ -153,7 +153,12 @@ func (s *subResource) Apply(ctx context.Context, obj runtime.ApplyConfiguration,
 		if err := s.SubResourceClient.Apply(ctx, obj, o); err != nil {
 			return err
 		}
-		return editMetadata(obj, func(reply *metav1.PartialObjectMetadata) { s.of.hide(reply) })
+		return editMetadata(obj, func(reply *metav1.PartialObjectMetadata) {
+			if !reply.CreationTimestamp.IsZero() { // Otherwise obj has no reply: see Client.Apply.
+				w.reply.SetResourceVersion(reply.ResourceVersion)
+			}
+			s.of.hide(reply)
+		})
 	}
 	return s.of.writeConditional(ctx, w)
 }

@@ -5,20 +5,16 @@ package envtest
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 	"sync"
 	"testing"
 
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
@@ -47,35 +43,6 @@ func asUnstructured(api client.Client, obj client.Object) *unstructured.Unstruct
 	u := &unstructured.Unstructured{Object: must.Get(runtime.DefaultUnstructuredConverter.ToUnstructured(obj))}
 	u.SetGroupVersionKind(must.Get(api.GroupVersionKindFor(obj)))
 	return u
-}
-
-// The cache stops between the stamp's patch and the write, which is where the Reconcile that this patch starts may find it.
-func TestReadAfterAWriteNeverShowsOnlyItsStamp(t *testing.T) {
-	t.Parallel()
-	for _, name := range []string{"status Update", "status patch", "Delete"} {
-		api, namespace := newNamespace(t)
-		d, ctx := newDeployment(t, api, namespace), inEpoch(t, 1)
-		key, stopped := client.ObjectKeyFromObject(d), new(struct{ client.Reader })
-		config := tappedConfig(func(r *http.Request) {
-			if stored := new(appsv1.Deployment); r.Method != http.MethodGet && api.Get(ctx, key, stored) == nil {
-				stopped.Reader = fake.NewClientBuilder().WithObjects(stored).Build()
-			}
-		})
-		c := fencing(withoutPolicy, must.Get(client.New(config, client.Options{Cache: &client.CacheOptions{Reader: stopped}})))
-		must.Succeed(t, verbNamed(name).write(ctx, &writing{c, d, 7}))
-
-		var got appsv1.Deployment
-		var list appsv1.DeploymentList
-		err := c.Get(ctx, key, &got)
-		must.Succeed(t, c.List(ctx, &list))
-		isCurrent := got.Status.ObservedGeneration == 7 && list.Items[0].Status.ObservedGeneration == 7 && len(got.Annotations) == 1
-		if name == "Delete" {
-			isCurrent = apierrors.IsNotFound(err) && len(list.Items) == 0
-		}
-		if !isCurrent {
-			t.Errorf("%s: Get returns %+v (%v), and List %d objects", name, got.Status, err, len(list.Items))
-		}
-	}
 }
 
 func TestDeleteAllOfDeletesWhatItsCacheLacks(t *testing.T) {

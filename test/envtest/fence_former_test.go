@@ -42,7 +42,11 @@ func TestEveryVerbOfAFormerLeaderIsRefused(t *testing.T) {
 				continue
 			}
 			t.Run(v.name, func(t *testing.T) {
-				for pause := range 1 + v.requests[0] {
+				requests := v.requests[0]
+				if v.is(readsBack) { // That read comes after the write is stored.
+					requests--
+				}
+				for pause := range 1 + requests {
 					obj := v.object(namespace, fmt.Sprint("verb-", i, "-", pause))
 					must.Succeed(t, fencing(fence, api).Create(inEpoch(t, 1), obj))
 					successor, sent := &writing{fencing(fence, api), obj.DeepCopyObject().(client.Object), 3}, 0

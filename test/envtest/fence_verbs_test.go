@@ -36,6 +36,7 @@ const (
 	fails                         // The plain client gets an error too.
 	hasVersion                    // The write requires the version that was read.
 	isNotFenced                   // A former leader may send it.
+	readsBack                     // The first write of a term ends with a read.
 )
 
 func (v verb) is(t trait) bool { return v.traits&t != 0 }
@@ -111,7 +112,7 @@ var verbs = []verb{
 	{"Apply with force", [2]int{2, 2}, 0, aDeployment, func(ctx context.Context, w *writing) error {
 		return w.apply(ctx, w.configuration().WithLabels(map[string]string{"n": w.value()}), client.FieldOwner("a"), client.ForceOwnership)
 	}},
-	{"Apply by two field managers", [2]int{4, 2}, 0, aDeployment, func(ctx context.Context, w *writing) error {
+	{"Apply by two field managers", [2]int{5, 2}, readsBack, aDeployment, func(ctx context.Context, w *writing) error {
 		manager := fmt.Sprint("n", w.n%2)
 		return w.apply(ctx, w.configuration().WithLabels(map[string]string{manager: w.value()}), client.FieldOwner(manager))
 	}},
@@ -140,7 +141,7 @@ var verbs = []verb{
 		steps := "[" + testsVersion + `,{"op":"add","path":"/status/observedGeneration","value":$N}]`
 		return w.Status().Patch(ctx, w.obj, w.patch(types.JSONPatchType, steps))
 	}},
-	{"status Apply", [2]int{3, 2}, 0, aDeployment, applyStatus},
+	{"status Apply", [2]int{4, 2}, readsBack, aDeployment, applyStatus},
 	{"status Apply of an unstructured object", [2]int{3, 2}, 0, aWidget, func(ctx context.Context, w *writing) error {
 		w.obj = w.emptyWidget()
 		return w.Status().Apply(ctx, unstructuredConfiguration(w.withStatus()), client.FieldOwner("a"))
@@ -152,7 +153,7 @@ var verbs = []verb{
 	}},
 	{"scale patch", [2]int{2, 1}, 0, aDeployment, patchScale(types.MergePatchType, `{"spec":{"replicas":$N}}`)},
 	{"scale JSON patch", [2]int{2, 1}, 0, aDeployment, patchScale(types.JSONPatchType, `[{"op":"add","path":"/spec/replicas","value":$N}]`)},
-	{"scale Apply", [2]int{3, 2}, 0, aDeployment, func(ctx context.Context, w *writing) error {
+	{"scale Apply", [2]int{4, 2}, readsBack, aDeployment, func(ctx context.Context, w *writing) error {
 		scale := autoscalingv1apply.Scale().WithName(w.obj.GetName()).WithSpec(autoscalingv1apply.ScaleSpec().WithReplicas(w.n))
 		options := client.ApplyOptions{FieldManager: "a", Force: ptr.To(true)}
 		return w.SubResource("scale").Apply(ctx, w.configuration(), &client.SubResourceApplyOptions{ApplyOptions: options, SubResourceBody: scale})
