@@ -48,8 +48,8 @@ func RequestStepDown(ctx context.Context, m *redlock.Manager, namespace, name st
 }
 
 // RequestHandover is like RequestStepDown, but names a successor: a candidate's identity, or the part before a "_", such as its hostname.
-// If the successor does not acquire the lease within 0.3 LeaseDurations of the release (4.5s by default), any candidate may lead. Use Watch
-// to see which one does. All candidates need the Redis permissions for the lock delay.
+// If the successor does not acquire the lease within 0.3 LeaseDurations of its release or expiry (4.5s by default), any candidate may
+// lead. Use Watch to see which one does. All candidates need the Redis permissions for the lock delay.
 func RequestHandover(ctx context.Context, m *redlock.Manager, namespace, name, successor string) error {
 	if m == nil {
 		return errors.New("election: RequestStepDown needs a Manager, and it is nil")

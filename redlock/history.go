@@ -28,7 +28,7 @@ const (
 	EndUnhealthy   EndReason = "unhealthy"
 	EndOutranked   EndReason = "outranked"      // The leader stepped down for a candidate with a higher priority.
 	EndUnable      EndReason = "unable to work" // The leader stepped down for a candidate that can work.
-	EndExpired     EndReason = "expired"        // The lease was not renewed: its holder died, was paused, or could not reach Redis.
+	EndExpired     EndReason = "expired"        // The lease was not renewed: its holder died, was paused, or could not reach Redis or the API server.
 	EndCrashed     EndReason = "crashed"        // The holder died, and the next process in its container ended the term.
 	EndGone        EndReason = "gone"           // The lease was deleted, or Redis lost it.
 )

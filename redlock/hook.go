@@ -23,7 +23,8 @@ func init() {
 			h, held, err := w.holder(ctx, ttl, x)
 			return h, held, x.result(), err
 		},
-		Release: func(ctx context.Context, l *Lock, e wire.Ending) error { return l.unlock(ctx, &e, allNodes) },
+		Release:    func(ctx context.Context, l *Lock, e wire.Ending) error { return l.unlock(ctx, &e, allNodes) },
+		GiveNotice: func(ctx context.Context, l *Lock, e wire.Ending) { l.giveNotice(ctx, e) },
 		ReleaseFor: func(ctx context.Context, w *Witness, ttl time.Duration, r wire.Request, dead Holder) error {
 			return w.releaseFor(ctx, ttl, r, dead)
 		},
@@ -40,10 +41,11 @@ func init() {
 
 // exchange is the Request of a candidate, with the answers so far. A nil *exchange stands for none. It is safe for concurrent use.
 type exchange struct {
-	mu      sync.Mutex
-	asked   wire.Request
-	answers wire.Result
-	reports []*wire.Report // reports has the latest Report of each node. It is nil unless the Request is for a copy.
+	mu        sync.Mutex
+	asked     wire.Request
+	answers   wire.Result
+	hasReport bool
+	reports   []*wire.Report // reports has the latest Report of each node. It is nil unless the Request is for a copy.
 
 	// skippedUntil is the end of the lock delays that a copy has skipped. It is zero until a node has answered the copy.
 	skippedUntil time.Time
@@ -92,6 +94,9 @@ func (x *exchange) recordReport(node int, script *wire.Script, r wire.Report) {
 		}
 		x.answers.Better = max(x.answers.Better, r.Better)
 		x.answers.Reserved = x.answers.Reserved || r.Reserved
+		// All nodes must agree, because one that has missed an acquisition keeps an old name.
+		x.answers.ReservedForOther = r.ReservedForOther && (x.answers.ReservedForOther || !x.hasReport)
+		x.hasReport = true
 		if x.reports != nil && !x.hasMovedLocked(r) {
 			latest := r
 			x.reports[node] = &latest

@@ -26,8 +26,8 @@ func (m *Manager) RequestRelease(ctx context.Context, key string) error {
 	return m.RequestHandover(ctx, key, "")
 }
 
-// RequestHandover is RequestRelease for a lease WithLockDelay. For 0.3 of its TTL after the release, the lease is reserved for a Lock whose
-// WithIdentity is successor, or begins with successor and "_". Then any client can acquire it.
+// RequestHandover is RequestRelease for a lease WithLockDelay. For 0.3 of its TTL after its release or expiry, the lease is reserved for a
+// Lock whose WithIdentity is successor, or begins with successor and "_". Then any client can acquire it.
 func (m *Manager) RequestHandover(ctx context.Context, key, successor string) error {
 	if key == "" {
 		return invalid("key", `""`, "a lease needs a name")

@@ -33,10 +33,12 @@ func (m *Manager) joinMonitor(cluster *rest.Config, o manager.Options, lock *kub
 		Monitor: m.apiServer, HasCache: m.apiServer.HasWatched, Log: lock.Logger.Info,
 		LeaseDuration: func() time.Duration { return lock.LeaseDuration },
 	}
-	if lock.OrLease == nil || !isSameAccess(cluster, o.LeaderElectionConfig) {
-		return kubeapi.NewElection(config)
+	if lock.OrLease != nil {
+		if !isSameAccess(cluster, o.LeaderElectionConfig) {
+			return kubeapi.NewElection(config)
+		}
+		config.ReadLease = kubelease.Probe(lock.OrLease.Client, lock.Namespace, lock.OrLease.Name)
 	}
-	config.ReadLease = kubelease.Probe(lock.OrLease.Client, lock.Namespace, lock.OrLease.Name)
 	lock.APIServer = kubeapi.NewElection(config)
 	return lock.APIServer
 }

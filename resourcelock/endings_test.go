@@ -19,7 +19,7 @@ var allStores = []endings.Store{endings.RedisAlone, endings.OrLease, endings.And
 func lockOf(p *endings.Process) *resourcelock.Lock {
 	config := resourcelock.Config{
 		Manager: p.Redis, Namespace: endings.Namespace, Name: endings.Name, Identity: p.Identity,
-		LeaseDuration: p.Lease, RetryPeriod: p.Retry, FastHandover: true, HealthCheck: p.HealthCheck,
+		LeaseDuration: p.Lease, RetryPeriod: p.Retry, FastHandover: true, HealthCheck: p.HealthCheck, ProofOfDeath: true,
 	}
 	switch p.Store {
 	case endings.OrLease:

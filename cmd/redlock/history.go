@@ -35,7 +35,7 @@ func newHistoryCommand(g *globals) *cobra.Command {
   unable to work  it stepped down for a candidate that can work
   unhealthy       its health check failed, or the program beside a sidecar was gone
   crashed         its container restarted and ended the term
-  expired         it died, was paused, or could not reach Redis
+  expired         it died, was paused, or could not reach Redis or the API server
   gone            the lease was deleted, or Redis lost it
   left Redis      either of these two with OrLease, where the term may continue with its Kubernetes
                   Lease; JSON and YAML say expired or gone

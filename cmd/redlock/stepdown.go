@@ -40,10 +40,9 @@ duration, 15s by default. The command says so. To prevent that, name the next le
 it is then pinned, and keeps its whole term against any priority, unless it becomes unable to
 work. Priorities count again when that term ends, for example by another step-down.
 
---to reserves the released lease for 0.3 lease durations, 4.5s by default. If that candidate does
-not take it in time, any other may, and the exit code is 1. --to works only if the leader releases
-its lease, and if all candidates have the permissions that the lock delay needs. It does not move
-shards.
+--to reserves the lease for 0.3 lease durations after its release or expiry, 4.5s by default. If
+that candidate does not take it in time, any other may, and the exit code is 1. --to works only if
+all candidates have the permissions that the lock delay needs. It does not move shards.
 
 A job in Go has no leader: redlock stop ends its run, and redlock suspend skips its ticks. A
 command of redlock run --once can be asked to step down while it runs.

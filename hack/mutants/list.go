@@ -154,6 +154,12 @@ var mutants = append([]mutant{
 	{"an extended reservation stays", "redlock.TestReservationThatAnOlderReleaseHasExtendedIsDropped", scripts + "lib/delay.lua", []string{
 		"  drop_stale_reservation(node, caller)\n  local",
 		"  local"}},
+	{"only a release reserves the lease", "internal/wire.TestRulesOfTheLockDelay", scripts + "lib/delay.lua", []string{
+		"return left > 0 and left",
+		"return nil"}},
+	{"a health check hides a cut-off", "internal/kube/kubelock.TestFirstFailedHealthCheckGetsTheMarginOnlyInACutOff", "internal/kube/kubelock/cutoff.go", []string{
+		"api != nil && api.ProbeCutOff",
+		"false && api.ProbeCutOff"}},
 	{"a reservation admits anybody", "internal/wire.TestRulesOfTheLockDelay", scripts + "delayed_acquire.lua", []string{
 		"if reserved then",
 		"if false then"}},
@@ -261,7 +267,7 @@ var mutants = append([]mutant{
 
 	// Ranks.
 	{"a free lease goes to the fastest", "election.TestFreeLeaseGoesToTheBestCandidate", scripts + "delayed_acquire.lua", []string{
-		"left <= 0 and yield_to_better(node, caller)",
+		"left <= 0 and not reserved and yield_to_better(node, caller)",
 		"false"}},
 	{"a rank that has gone delays every handover", "election.TestBetterCandidatesThatHaveDiedDelayOneHandover", scripts + "delayed_acquire.lua", []string{
 		"drop_ranks(node, caller)\n",

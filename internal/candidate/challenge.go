@@ -48,6 +48,11 @@ func (c *Candidate) Observe(ctx context.Context, leaseDuration time.Duration, re
 	return c.read(ctx, leaseDuration, request)
 }
 
+// ObserveWithoutRank is Observe for an election that ignores ranks.
+func (c *Candidate) ObserveWithoutRank(ctx context.Context, leaseDuration time.Duration) (Observation, error) {
+	return c.read(ctx, leaseDuration, wire.Request{Identity: c.Identity})
+}
+
 // Challenge asks a leader that has been worse for a while to step down. Call it after each read.
 func (c *Candidate) Challenge(ctx context.Context, s Observation, leaseDuration time.Duration) {
 	own, h := c.Rank(), s.Holder

@@ -26,6 +26,9 @@ type Lease interface {
 
 	// Release unlocks the lease, and writes into the history how the term has ended.
 	Release(ctx context.Context, reason redlock.EndReason, ending wire.Ending) error
+
+	// GiveNotice writes the ending into the history, and wakes the followers. The lease stays.
+	GiveNotice(ctx context.Context, ending wire.Ending)
 }
 
 var leases = hook.Registered[*redlock.Lock, *redlock.Witness, redlock.Holder]()
@@ -36,6 +39,10 @@ type InRedis struct{ *redlock.Lock }
 func (l InRedis) Release(ctx context.Context, reason redlock.EndReason, ending wire.Ending) error {
 	l.SetEndReason(reason)
 	return leases.Release(ctx, l.Lock, ending)
+}
+
+func (l InRedis) GiveNotice(ctx context.Context, ending wire.Ending) {
+	leases.GiveNotice(ctx, l.Lock, ending)
 }
 
 // Loss is the error of a Lease that is lost for a reason that Redis does not tell. It is redlock.ErrLockLost.

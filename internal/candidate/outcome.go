@@ -69,7 +69,7 @@ func (t *Term) SetEffect(effect wire.Effect) { t.outcome.setEnding(wire.Ending{E
 // Release releases the lease, and tells the history why. Its errors are those of redlock.Lock.Unlock.
 func (t *Term) Release(ctx context.Context) error {
 	ending := t.outcome.lastEnding()
-	ending.Rank = Rank{Priority: t.metadata.first.Priority, Unable: t.work.stopState().wasUnable}.score()
+	ending.Rank = t.rankAtStop()
 	reason := redlock.EndReleased
 	switch cause := t.Cause(); {
 	case errors.Is(cause, ErrUnhealthy):
@@ -78,6 +78,16 @@ func (t *Term) Release(ctx context.Context) error {
 		reason = redlock.EndSteppedDown
 	}
 	return t.Lease.Release(ctx, reason, ending)
+}
+
+// GiveNotice is for a term whose process may exit without a release. It tells the history why the
+// term ends, and wakes the followers, which would sleep until the expiry that they know.
+func (t *Term) GiveNotice(ctx context.Context, reason redlock.EndReason) {
+	t.Lease.GiveNotice(ctx, wire.Ending{Rank: t.rankAtStop(), Result: string(reason)})
+}
+
+func (t *Term) rankAtStop() int64 {
+	return Rank{Priority: t.metadata.first.Priority, Unable: t.work.stopState().wasUnable}.score()
 }
 
 // ReleaseLost lets others lead if the lease is lost. Call it when the work has returned: otherwise they wait until its TTL has ended.

@@ -36,9 +36,6 @@ func (t *Term) Proclaim(ctx context.Context, value string) error {
 	return t.publish(ctx, func(m *Metadata) { m.Advertised = value })
 }
 
-// WakeFollowers makes the followers read the lease again.
-func (t *Term) WakeFollowers(ctx context.Context) error { return t.publish(ctx, func(*Metadata) {}) }
-
 // publish changes the metadata of the lease. Calls take turns, so that none undoes the change of another.
 func (t *Term) publish(ctx context.Context, change func(*Metadata)) error {
 	select {

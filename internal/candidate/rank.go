@@ -49,6 +49,9 @@ func (c *Candidate) FailingChecks() error {
 	return errors.Join(context.Cause(c.Health.Unhealthy()), context.Cause(c.ability.Unhealthy()))
 }
 
+// LastCanWork returns the latest result of CanWork.
+func (c *Candidate) LastCanWork() error { return c.ability.LastResult() }
+
 // yieldTime returns for how long a free lease is left to this number of better ranks. If the best candidate has died, the second
 // best stops waiting before the others.
 func yieldTime(better int, period time.Duration) time.Duration {

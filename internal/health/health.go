@@ -22,6 +22,8 @@ type Monitor struct {
 	mu                   sync.Mutex
 	failures             int // in a row
 	hasPassed            bool
+	lastResult           error
+	failingSince         time.Time
 	recovered, unhealthy event
 }
 
@@ -133,7 +135,7 @@ func (m *Monitor) run(ctx context.Context) {
 func (m *Monitor) forget() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.failures, m.hasPassed = 0, false
+	m.failures, m.hasPassed, m.lastResult = 0, false, nil
 	m.recovered.reset()
 	m.unhealthy.reset()
 }
@@ -141,6 +143,7 @@ func (m *Monitor) forget() {
 func (m *Monitor) record(err error) (changed bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.lastResult = err
 	if err == nil {
 		m.unhealthy.reset()
 		changed, m.failures, m.hasPassed = m.failures > 0, 0, true
@@ -148,10 +151,30 @@ func (m *Monitor) record(err error) (changed bool) {
 		return changed
 	}
 	m.recovered.reset()
+	if m.failures == 0 {
+		m.failingSince = time.Now()
+	}
 	if m.failures++; m.failures >= cmp.Or(m.cfg.Threshold, defaultThreshold) {
 		m.unhealthy.happen(err)
 	}
 	return m.failures == 1
+}
+
+// LastResult returns the error of the last check, or nil.
+func (m *Monitor) LastResult() error {
+	if m == nil {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.lastResult
+}
+
+// FailingSince returns when the latest series of failures began. m must not be nil.
+func (m *Monitor) FailingSince() time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.failingSince
 }
 
 // Passing reports whether the last check has passed.

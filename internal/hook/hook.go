@@ -20,6 +20,9 @@ type Leases[Lock, Witness, Holder any] struct {
 	// Release is Lock.Unlock.
 	Release func(ctx context.Context, l Lock, e wire.Ending) error
 
+	// GiveNotice is Lock.giveNotice in redlock/notice.go. The Result of e is the reason.
+	GiveNotice func(ctx context.Context, l Lock, e wire.Ending)
+
 	// ReleaseFor releases the lease of a holder that a Read has shown, and that is dead for certain. It touches no other term.
 	ReleaseFor func(ctx context.Context, w Witness, ttl time.Duration, r wire.Request, dead Holder) error
 

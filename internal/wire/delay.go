@@ -88,9 +88,10 @@ type Report struct {
 	ReplID      string        // It is "" for a server without an ID: see Server.
 	Unconfirmed bool          // The delay begins again until a caller names ReplID as its ConfirmedReplID.
 
-	// These two mean the same as in the type Result.
-	Better   int
-	Reserved bool
+	// These mean the same as in the type Result.
+	Better           int
+	Reserved         bool
+	ReservedForOther bool
 
 	// These two are exact only for a Request with a LeaseName.
 	RunID     string
@@ -106,7 +107,7 @@ var reasons = map[string]string{
 }
 
 // reportFields is the length of the list that report in lib/delay.lua returns.
-const reportFields = 12
+const reportFields = 13
 
 // ParseReport reads the reply of a script in Delayed. Any other reply becomes the Result, and ParseReport reports false.
 func ParseReport(reply Reply) (Report, bool) {
@@ -117,7 +118,7 @@ func ParseReport(reply Reply) (Report, bool) {
 	number := func(i int) int64 { n, _ := fields[i].(int64); return n }
 	text := func(i int) string { s, _ := fields[i].(string); return s }
 	r := Report{Result: fields[0], Restored: number(4) == 1, ReplID: text(6), Unconfirmed: number(7) == 1}
-	r.Better, r.Reserved = int(number(8)), number(9) == 1
+	r.Better, r.Reserved, r.ReservedForOther = int(number(8)), number(9) == 1, number(12) == 1
 	r.RunID, r.IsReplica = text(10), number(11) == 1
 	if ms := number(1); ms > 0 {
 		timer := Decode(text(2))

@@ -52,6 +52,9 @@ type Result struct {
 	Better    int  // It counts the better ranks that a node knows of. An acquisition counts them only if it was refused for them.
 	Reserved  bool // The lease is reserved for this candidate.
 	Requested bool // The holder has been asked to release the lease.
+
+	// ReservedForOther says that another candidate is named as the successor. Only a read sets it.
+	ReservedForOther bool
 }
 
 // Ending is what a candidate adds to a release, for the history.

@@ -30,23 +30,25 @@ var (
 	Supersede      = load("78e3306a88a4ca30a035a3d48597d1829e6a1984", "lib/lease", "lib/counter", "supersede")
 	Probe          = load("66fea77b90c752b4eba755ff6b0e66659b29a823", "lib/counter", "probe")
 	Store          = load("1003407d232472fc495c6d3d07ee06d4015fb46d", "lib/lease", "store")
-	History        = load("35d6940ce65b09c644996087e591fd439edd16b4", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/history", "history")
+	History        = load("286e4666c8d3ab9f6f1d01f63760a393baa9e3ba", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/history", "history")
 	Uptime         = load("931e6b15f5342023550590ad340c9d8c289d9fbe", "uptime")
 
 	RaiseCounter  = load("b7317554b04395bb06b4f22530fc66b3cc3419b6", "lib/counter", "raise_counter")
 	MissingRights = load("7e69c9b34cdfc4e99e85cba8950417e6e5a7494f", "missing_rights")
 
-	delayedAcquire = load("40fd206b8c3a2b9ba946bab1ca20db1b11d4c1a9", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_acquire")
-	CopyTerm       = load("1cf5f41538adbf6411cb336eb61a884e044dd01f", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "copy")
-	RenewCopy      = load("9986a7662a9af178636fe29d0e564a57492f94c7", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "renew_copy")
-	delayedRelease = load("06a8a4736b74124cf7acf65b544a3a1631f12b4f", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_release")
-	delayedRead    = load("b489027f9841c721a0b8d376f01b31acfbc6c665", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "delayed_read")
+	delayedAcquire = load("4da1260fb515929bc148ebaf001dc99ee44505c7", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_acquire")
+	CopyTerm       = load("2dd6520aa82192c7e3dc271456ec83d7591f1349", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "copy")
+	RenewCopy      = load("1cf955d640df5ddfa85a7fd35fc0cc8e2461bd06", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "renew_copy")
+	delayedRelease = load("7c1b400ad437abf0ae83098295776ec02ac6bc38", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_release")
+	Notice         = load("95948bd0d01270c04a5acbfc3203099970f1c766", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "notice")
+	delayedRead    = load("b2d6fa59773b4f0e1621c66f69506ae2afd0b571", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "delayed_read")
 )
 
 // Delayed has the variants of scripts for a lease with a lock delay. They take the same arguments and then Evidence, and return a
-// Report. That of Acquire also takes the proposal of Propose, as "". CopyTerm and RenewCopy have no other variant.
+// Report. That of Acquire also takes the proposal of Propose, as "". CopyTerm, RenewCopy and Notice have no other variant.
 var Delayed = map[*Script]*Script{
-	Acquire: delayedAcquire, Propose: delayedAcquire, Release: delayedRelease, Read: delayedRead, CopyTerm: CopyTerm, RenewCopy: RenewCopy,
+	Acquire: delayedAcquire, Propose: delayedAcquire, Release: delayedRelease, Read: delayedRead,
+	CopyTerm: CopyTerm, RenewCopy: RenewCopy, Notice: Notice,
 }
 
 // ofHolders has the digests of the scripts that take a lease, or that only its holder calls.

@@ -18,7 +18,7 @@ var allScripts = map[string]*Script{
 	"announce": Announce, "supersede": Supersede, "probe": Probe, "history": History, "store": Store,
 	"raise counter": RaiseCounter, "missing rights": MissingRights,
 	"delayed acquire": Delayed[Acquire], "delayed release": Delayed[Release], "delayed read": Delayed[Read],
-	"copy": CopyTerm, "renew copy": RenewCopy,
+	"copy": CopyTerm, "renew copy": RenewCopy, "notice": Notice,
 }
 
 func TestScriptDigestsMatchTheirTexts(t *testing.T) {

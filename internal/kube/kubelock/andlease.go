@@ -40,13 +40,16 @@ func (s *andLeaseStore) probe(ctx context.Context) error {
 
 // areBothFree reads Redis also while the Lease is held, so that a lock delay does not have to begin after the wait for the Lease.
 func (s *andLeaseStore) areBothFree(ctx context.Context) (bool, time.Duration, error) {
-	var holder candidate.Holder
+	var observed candidate.Observation
 	err := s.checkOnce(ctx)
 	if err == nil {
-		holder, err = s.candidate.Read(ctx, s.leaseDuration())
+		observed, err = s.candidate.ObserveWithoutRank(ctx, s.leaseDuration())
 	}
 	s.advanceClock()
-	s.mayTake = s.follower.IsExpired() && !holder.Held() && err == nil
+	holder := observed.Holder
+	if s.mayTake = s.follower.IsExpired() && !holder.Held() && err == nil; !s.mayTake {
+		s.freeSince = time.Time{}
+	}
 	switch {
 	case !s.follower.IsExpired():
 		return false, s.cfg.PollPeriod, nil
@@ -56,6 +59,10 @@ func (s *andLeaseStore) areBothFree(ctx context.Context) (bool, time.Duration, e
 			s.leader = holder
 		}
 		s.candidate.RecordLeader(holder)
+	case s.mayTake && observed.ReservedForOther: // Taking the Lease would keep it from the successor.
+		left := s.successorTime() - s.recordFree()
+		s.mayTake = left <= 0
+		return s.mayTake, left, nil
 	}
 	return s.mayTake, holder.TTL, err
 }
@@ -109,7 +116,7 @@ func (s *andLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) 
 		return nil, err
 	}
 	shorten := func(ctx context.Context, ttl time.Duration) error {
-		return errors.Join(shortenInRedis(ctx, won, both.Lease, ttl), both.shortenLease(ctx, ttl))
+		return errors.Join(both.Lease.Extend(ctx, ttl), both.shortenLease(ctx, ttl))
 	}
 	return &term{Term: won, shorten: shorten}, nil
 }

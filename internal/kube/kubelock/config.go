@@ -30,7 +30,8 @@ type Config struct {
 	// PollPeriod is the time between a follower's reads of the Kubernetes Lease. It defaults to the RetryPeriod.
 	PollPeriod time.Duration
 
-	// APIServer judges the API server of the Lease. By default the Lock makes its own.
+	// APIServer judges the API server of the Lease, and by default the Lock makes its own. With
+	// Redis alone it is optional, and judges the program's server.
 	APIServer *kubeapi.Election
 
 	// LastTerm comes from an earlier Lock of this process for the same election, whose elector has returned.

@@ -40,6 +40,9 @@ type leaseStore struct {
 	// began is the AcquireTime of our unconfirmed writes, or zero. It lets us recognise a write whose answer was lost.
 	began time.Time
 
+	// freeSince is since when this candidate may take the Lease, or zero while it may not.
+	freeSince time.Time
+
 	// crashEndedAt is when this candidate released the Lease of a crashed leader.
 	crashEndedAt time.Time
 }
@@ -60,7 +63,7 @@ func newLeaseStore(l *Lock, field string, lease *Lease) (*leaseStore, error) {
 	client := kubelease.New(kubelease.Config{
 		Client: lease.Client, Namespace: l.cfg.Namespace, Name: name, Identity: l.cfg.Identity, Labels: lease.Labels, Election: election,
 	})
-	l.eventSubject = client.Latest
+	l.cfg.APIServer, l.eventSubject = election, client.Latest
 	s := &leaseStore{Lock: l, client: client, turn: make(chan struct{}, 1), advancedAt: time.Now()}
 	s.leader.HolderIdentity = candidate.UnknownHolder
 	return s, nil
@@ -189,6 +192,20 @@ func (s *leaseStore) recordLease(object *coordinationv1.Lease) {
 	s.follower.RecordLease(lease)
 }
 
+// recordFree records that this candidate may take the Lease, and returns for how long it could.
+func (s *leaseStore) recordFree() time.Duration {
+	if s.freeSince.IsZero() {
+		s.freeSince = time.Now()
+	}
+	return time.Since(s.freeSince)
+}
+
+// successorTime returns for how long a free Lease is left to a named successor: as long as Redis
+// reserves a lease, and longer than a poll, by which the successor may see an expiry later.
+func (s *leaseStore) successorTime() time.Duration {
+	return max(s.leaseDuration()*3/10, s.cfg.PollPeriod+s.cfg.RetryPeriod/2)
+}
+
 func (s *leaseStore) awaitChange(ctx context.Context, w *redlock.Watch, o *observation) error {
 	w.Poll = s.cfg.PollPeriod
 	return w.Wait(ctx, o.readAgainIn)
@@ -203,7 +220,7 @@ func (s *leaseStore) take(ctx context.Context, claim *kubelease.Claim) (*kubelea
 	holding, sent, err := s.client.Take(ctx, s.object, *claim)
 	s.follower.RecordFailure() // Whatever the result, the last read is out of date.
 	if err == nil {
-		s.began = time.Time{}
+		s.began, s.freeSince = time.Time{}, time.Time{}
 		s.follower.RecordLease(orlease.Lease{Version: "taken", IsHeld: true, Duration: claim.LeaseDuration})
 	}
 	return holding, sent, err

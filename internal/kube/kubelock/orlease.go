@@ -27,9 +27,6 @@ type orLeaseStore struct {
 	observed candidate.Observation
 	redisErr error
 
-	// freeSince is since when this candidate may take the Lease, or zero while it may not.
-	freeSince time.Time
-
 	redisLog, waitLog outage.Tracker
 
 	// lacksRedis is true while this candidate follows, and its last read of Redis has failed.
@@ -245,17 +242,16 @@ func (s *orLeaseStore) askToStepDown(ctx context.Context) {
 
 // yieldTimeLeft returns for how long a Lease that may be taken is still left to others, such as better candidates.
 func (s *orLeaseStore) yieldTimeLeft() time.Duration {
-	if s.freeSince.IsZero() {
-		s.freeSince = time.Now()
-	}
 	yield := s.candidate.YieldTime(s.observed)
 	switch {
+	case s.observed.ReservedForOther:
+		yield = s.successorTime()
 	case s.object == nil && s.observed.Held(): // Somebody may have deleted the Lease. The leader in Redis gets time to create it again.
 		yield = max(yield, s.cfg.RetryPeriod*3/2)
 	case s.follower.Redis == orlease.HasLeader: // The leader's release in Redis is on its way, and may name a successor.
 		yield = max(yield, s.cfg.RetryPeriod/10)
 	}
-	return yield - time.Since(s.freeSince)
+	return yield - s.recordFree()
 }
 
 // acquire begins a term with the Lease alone.
@@ -286,7 +282,7 @@ func (s *orLeaseStore) acquire(ctx context.Context, attempt candidate.Attempt) (
 	if kubelease.WasReleased(s.object) {
 		won.ReleasedEpoch = s.epoch
 	}
-	s.epoch, s.freeSince = claim.Epoch, time.Time{}
+	s.epoch = claim.Epoch
 	s.redisLog, s.waitLog = outage.Tracker{}, outage.Tracker{}
 	s.lacksRedis.Store(false)
 	t := newOrLeaseTerm(s, won, holding, claim, sent)

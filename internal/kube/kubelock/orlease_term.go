@@ -136,6 +136,15 @@ func (t *orLeaseTerm) SetMetadata(ctx context.Context, metadata string) error {
 	}
 }
 
+func (t *orLeaseTerm) GiveNotice(ctx context.Context, ending wire.Ending) {
+	t.mu.Lock()
+	latest := t.redis.copy
+	t.mu.Unlock()
+	if latest != nil {
+		latest.GiveNotice(ctx, ending)
+	}
+}
+
 // Supersede makes the leader step down, and leaves the epoch on the Lease for the next term to exceed.
 func (t *orLeaseTerm) Supersede(_ context.Context, epoch uint64) error {
 	t.mu.Lock()

@@ -148,16 +148,8 @@ func (s redisStore) acquire(ctx context.Context, attempt candidate.Attempt) (*te
 		attempt.AwaitDelay = true
 		won, err = s.candidate.Acquire(ctx, attempt)
 	}
-	shorten := func(ctx context.Context, ttl time.Duration) error { return shortenInRedis(ctx, won, won.Lease, ttl) }
+	shorten := func(ctx context.Context, ttl time.Duration) error { return won.Lease.Extend(ctx, ttl) }
 	return &term{Term: won, shorten: shorten}, err
-}
-
-// shortenInRedis also wakes the followers, which would sleep until the expiry that they know.
-func shortenInRedis(ctx context.Context, t *candidate.Term, inRedis candidate.Lease, ttl time.Duration) error {
-	if err := inRedis.Extend(ctx, ttl); err != nil {
-		return err
-	}
-	return t.WakeFollowers(ctx)
 }
 
 func (s redisStore) probe(ctx context.Context) error { return s.probeRedis(ctx) }

@@ -23,19 +23,20 @@ func (l *Lock) stepDownIfAsked(t *term) {
 
 // stepDown tells the work of t to stop. Without a context that we can cancel, the elector leads on.
 func (l *Lock) stepDown(t *term, cause error) {
+	why := l.diagnose(t, cause)
 	l.mu.Lock()
 	isDue := t.led && l.term == t && t.end.why == notEnding
 	if isDue && l.wouldCancel(cause) {
-		t.end.why = l.stepDownCause(t)
+		t.end.why = why
 	}
 	l.mu.Unlock()
 	if !isDue {
 		return
 	}
 	_ = l.carryOut(context.Background(), t) // This comes first, so that no request to a store delays OnStoppedLeading after a cut-off.
-	l.cancelContexts(t, cause)
 	isNews := t.Cause() == nil
-	if t.Stop(cause); isNews {
+	t.Stop(cause)
+	if l.cancelContexts(t, cause); isNews {
 		l.info("Asked to step down", "epoch", t.Epoch, "reason", cause.Error())
 	}
 }
@@ -65,8 +66,14 @@ func (l *Lock) onElectorStopped() {
 	}
 	l.stopped.Store(t)
 	l.advance(t, end.stage)
-	if t.abandon != nil && end.mayWriteLast() {
+	if !end.mayWriteLast() {
+		return
+	}
+	if t.abandon != nil {
 		t.abandon()
+	}
+	if end.why == asked {
+		t.giveNotice(asked)
 	}
 }
 
@@ -146,7 +153,7 @@ func (l *Lock) carryOut(ctx context.Context, t *term) error {
 		t.end.isLost = t.isLost()
 		t.plan = t.end.whenToRelease()
 	}
-	plan, margin := t.plan, t.margin()
+	plan, why, margin := t.plan, t.end.why, t.margin()
 	if plan != before && l.term != t && t.held() {
 		l.last = t.summary()
 	}
@@ -159,7 +166,7 @@ func (l *Lock) carryOut(ctx context.Context, t *term) error {
 		defer close(t.released)
 		return l.release(ctx, t)
 	case plan == afterMargin && before != afterMargin:
-		l.releaseAfter(t, margin)
+		l.releaseAfter(t, why, margin)
 	}
 	return nil
 }
@@ -204,7 +211,7 @@ const maxExitDelay = 250 * time.Millisecond
 
 // releaseAfter releases the lease after the margin. The process may exit before, so the stores are told to let the lease expire a
 // little later. If that fails too, the lease lasts for its TTL.
-func (l *Lock) releaseAfter(t *term, margin time.Duration) {
+func (l *Lock) releaseAfter(t *term, why cause, margin time.Duration) {
 	l.info("Stepping down: the next leader waits, so that this process can stop its work or exit", "epoch", t.Epoch,
 		"margin", margin.Round(time.Millisecond).String())
 	if ttl := margin + max(margin/10, maxExitDelay); l.cfg.checkTTL(ttl) == nil && ttl < time.Until(t.Lease.ValidUntil()) {
@@ -212,6 +219,7 @@ func (l *Lock) releaseAfter(t *term, margin time.Duration) {
 		defer cancel()
 		_ = t.shorten(ctx, ttl)
 	}
+	t.giveNotice(why)
 	time.AfterFunc(margin, func() {
 		l.mu.Lock()
 		t.end.hasHadMargin = true
@@ -220,4 +228,21 @@ func (l *Lock) releaseAfter(t *term, margin time.Duration) {
 			_ = l.carryOut(context.Background(), t)
 		}
 	})
+}
+
+// maxNoticeTime is enough to send a notice. The program does not need the reply.
+const maxNoticeTime = 100 * time.Millisecond
+
+// giveNotice follows the last write of a leader that steps down and may exit before its release.
+func (t *term) giveNotice(why cause) {
+	reason := redlock.EndSteppedDown
+	switch {
+	case why == cutOff: // As with a Lease, the alerts count this as a loss.
+		reason = redlock.EndExpired
+	case errors.Is(t.Cause(), candidate.ErrUnhealthy):
+		reason = redlock.EndUnhealthy
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), maxNoticeTime)
+	defer cancel()
+	t.GiveNotice(ctx, reason)
 }

@@ -8,7 +8,6 @@ import (
 	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/kube/kubeapi"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -39,15 +38,6 @@ type term struct {
 func (t *term) held() bool { return t != nil && t.Held() }
 
 func (t *term) isLost() bool { return errors.Is(t.Lease.Err(), redlock.ErrLockLost) }
-
-// stepDownCause returns the cause for a leader that steps down now. Without a Kubernetes Lease, only its checks can show a cut-off.
-func (l *Lock) stepDownCause(t *term) cause {
-	both, hasBoth := t.Lease.(*orLeaseTerm)
-	if hasBoth && both.isCutOff() || errors.Is(l.candidate.FailingChecks(), kubeapi.ErrServerLost) {
-		return cutOff
-	}
-	return asked
-}
 
 // hasGivenUp reports whether the elector has reached its RenewDeadline.
 func (t *term) hasGivenUp() bool {

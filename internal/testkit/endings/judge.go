@@ -4,19 +4,35 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/ndyakov/go-redlock/redlock"
 )
 
 // never is the time of something that has not happened.
 const never = 1000 * time.Hour
 
-// outcome has the times since the event.
-type outcome struct{ couldExit, stopped, followed time.Duration }
+type outcome struct {
+	couldExit, stopped, followed time.Duration // These count from the event.
+
+	next   string            // The identity of the next leader.
+	reason redlock.EndReason // What the history says of a step-down.
+}
 
 func (o outcome) String() string {
 	return fmt.Sprintf("could exit at %.2f, stopped at %.2f, followed at %.2f", o.couldExit.Seconds(), o.stopped.Seconds(), o.followed.Seconds())
 }
 
-func (c Cell) losesAPIServer() bool { return c.event == apiHangs || c.event == apiRefuses }
+func (c Cell) losesAPIServer() bool {
+	return c.event == apiHangs || c.event == apiRefuses || c.event == unhealthyAndHangs
+}
+
+func (c Cell) isAsked() bool {
+	return c.event == stepDown || c.event == handover || c.event == handoverInPod
+}
+
+func (c Cell) namesSuccessor() bool {
+	return c.event == handover || c.event == handoverInPod || c.event == handoverAndKill
+}
 
 func (c Cell) keepsLeader() bool {
 	return c.Store == OrLease && (c.event == redisHangs || c.event == redisForgets)
@@ -25,7 +41,7 @@ func (c Cell) keepsLeader() bool {
 func (c Cell) judge(got outcome) error {
 	gap := got.followed - got.stopped
 	switch {
-	case c.keepsLeader() && got != outcome{never, never, never}:
+	case c.keepsLeader() && got != outcome{couldExit: never, stopped: never, followed: never}:
 		return errors.New("the term has ended")
 	case c.keepsLeader():
 		return nil
@@ -35,11 +51,17 @@ func (c Cell) judge(got outcome) error {
 		return fmt.Errorf("two leaders work for %v", -gap)
 	case c.Store == plainLease:
 		return nil
+	case c.namesSuccessor() && got.next != successor:
+		return fmt.Errorf("%s leads instead of the successor", got.next)
+	case c.event == stepDown && c.Store == OrLease && got.next == restarted:
+		return errors.New("the leader that has stepped down leads again")
+	case c.isAsked() && got.reason != redlock.EndSteppedDown, c.event == unhealthy && got.reason != redlock.EndUnhealthy:
+		return fmt.Errorf("the history says %q", got.reason)
 	case gap > c.longestGap():
 		return fmt.Errorf("nobody works for %v, want at most %v", gap, c.longestGap())
 	case c.getsMargin() && got.followed-got.couldExit < c.margin():
 		return fmt.Errorf("the program has only %v to exit", got.followed-got.couldExit)
-	case c.losesAPIServer() && got.couldExit > c.Lease+3*c.Retry:
+	case c.losesAPIServer() && got.couldExit > c.longestCutOff():
 		return fmt.Errorf("the leader that is cut off stays for %v", got.couldExit)
 	default:
 		return nil
@@ -53,7 +75,7 @@ func (c Cell) mayOverlap() bool {
 	switch c.event {
 	case sigterm:
 		return c.ReleaseOnCancel && (worksAfterStart || worksAfterCancel)
-	case stepDown, unhealthy, unhealthyAndHangs, redisForgets:
+	case stepDown, handover, handoverInPod, unhealthy, redisForgets:
 		return worksAfterStart
 	case apiHangs: // client-go spends the margin on a release that hangs.
 		return c.Store == plainLease && c.ReleaseOnCancel
@@ -72,10 +94,20 @@ func (c Cell) callsCancelFunc() bool {
 
 // getsMargin reports whether the next leader must wait for the margin, even if the work stops sooner.
 func (c Cell) getsMargin() bool {
-	if c.event == stepDown || c.event == unhealthy {
+	if c.event == stepDown || c.event == handover || c.event == unhealthy {
 		return c.exitsInOnStopped() || c.work == unseen
 	}
 	return c.losesAPIServer() && !c.callsCancelFunc()
+}
+
+// longestCutOff bounds the time until a leader without the API server can exit.
+func (c Cell) longestCutOff() time.Duration {
+	if c.Store != RedisAlone {
+		return c.Lease + 3*c.Retry
+	}
+	// Three checks fail, a follower waits for three more, and the next renewal finds its request.
+	const checkTimeout = 2500 * time.Millisecond
+	return max(c.Lease+3*c.Retry, 7*c.Retry+checkTimeout+stopTime)
 }
 
 // longestGap bounds the time from the end of the work to the next leader.
@@ -88,7 +120,7 @@ func (c Cell) longestGap() time.Duration {
 		if c.ReleaseOnCancel {
 			return atOnce
 		}
-	case stepDown, unhealthy:
+	case stepDown, handover, handoverInPod, unhealthy:
 		switch {
 		case !c.exitsInOnStopped() && c.work != unseen:
 			return atOnce

@@ -17,7 +17,7 @@ import (
 
 // lead is the program's OnStartedLeading, or its Runnable.
 func (p *Process) lead(ctx context.Context) {
-	p.began.mark()
+	p.began <- p.Identity
 	if p.work == unseen {
 		context.AfterFunc(ctx, p.stopSlowly)
 		return

@@ -1,14 +1,19 @@
 // Package endings is one table of the ways in which a term ends under client-go's elector or in a manager. It crosses entrances, stores,
 // ReleaseOnCancel, kinds of work, events and durations, in virtual time. The control is the same program with a plain Lease.
+// There are three replicas, and a leader that exits starts again.
 //
 // Each package runs the table for its own entrances, because only its tests can give them a Redis in memory.
 package endings
 
 import (
+	"flag"
 	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 )
+
+var seed = flag.Uint64("phases", 1, "seed for the phases in the table of endings")
 
 // Store says where a program elects.
 type Store string
@@ -52,6 +57,9 @@ type event string
 const (
 	sigterm           event = "SIGTERM"
 	stepDown          event = "step-down"
+	handover          event = "step-down --to"
+	handoverInPod     event = "step-down --to, with a proof of death"
+	handoverAndKill   event = "step-down --to, and SIGKILL"
 	unhealthy         event = "unhealthy"
 	unhealthyAndHangs event = "unhealthy, and the API server hangs"
 	apiHangs          event = "API server hangs"
@@ -60,6 +68,20 @@ const (
 	redisForgets      event = "Redis forgets"
 	bothHang          event = "both hang"
 )
+
+// needs reports whether this kind of work shows anything that the other cells do not.
+func (e event) needs(w work) bool {
+	switch e {
+	case handoverAndKill:
+		return w == withProcess
+	case handoverInPod:
+		return w == withProcess || w == blocking
+	case handover:
+		return w != later && w != inOnStopped
+	default:
+		return true
+	}
+}
 
 // Durations are those of client-go's elector.
 type Durations struct{ Lease, Renew, Retry time.Duration }
@@ -75,6 +97,9 @@ type Cell struct {
 	entrance Entrance
 	work     work
 	event    event
+
+	// phases places the start of each follower, and the event, within two RetryPeriods.
+	phases [3]time.Duration
 }
 
 // Run checks all cells of an entrance.
@@ -83,7 +108,7 @@ func Run(t *testing.T, e Entrance) {
 		t.Run(fmt.Sprintf("%s/%s/ReleaseOnCancel %t/%v", c.event, c.work, c.ReleaseOnCancel, c.Lease), func(t *testing.T) {
 			t.Parallel()
 			stores := e.Stores
-			if c.event == sigterm || c.losesAPIServer() {
+			if c.event == sigterm || c.event == apiHangs || c.event == apiRefuses {
 				stores = append([]Store{plainLease}, stores...)
 			}
 			for _, c.Store = range stores {
@@ -104,7 +129,7 @@ func programsAndEvents(e Entrance) []Cell {
 	if e.SeesCallbacks {
 		works = append(works, unseen, blocking)
 	}
-	events := []event{sigterm, stepDown, apiHangs, apiRefuses, redisHangs, redisForgets, bothHang}
+	events := []event{sigterm, stepDown, handover, handoverInPod, handoverAndKill, apiHangs, apiRefuses, redisHangs, redisForgets, bothHang}
 	if e.HasHealthCheck {
 		events = append(events, unhealthy, unhealthyAndHangs)
 	}
@@ -112,10 +137,19 @@ func programsAndEvents(e Entrance) []Cell {
 	for _, d := range durations {
 		for _, w := range works {
 			for _, ev := range events {
+				if !ev.needs(w) {
+					continue
+				}
 				for _, releases := range []bool{false, true} {
 					cells = append(cells, Cell{Durations: d, ReleaseOnCancel: releases, entrance: e, work: w, event: ev})
 				}
 			}
+		}
+	}
+	random := rand.New(rand.NewPCG(*seed, 0))
+	for i, c := range cells {
+		for j := range c.phases {
+			cells[i].phases[j] = time.Duration(random.Int64N(int64(2 * c.Retry)))
 		}
 	}
 	return cells

@@ -2,113 +2,148 @@ package endings
 
 import (
 	"context"
-	"errors"
-	"net/http"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/alicebob/miniredis/v2"
-	coordinationv1 "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	"k8s.io/client-go/rest"
 
-	"github.com/ndyakov/go-redlock/internal/backoff"
+	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/memredis"
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/kubelet"
 	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
-// The election has this name in both stores.
-const Namespace, Name = "ns", "name"
+// A handover names the successor. The leader's next process has the identity restarted.
+const successor, restarted = "successor", "restarted"
 
-const apiLatency = 2 * time.Millisecond
+const restartTime = 100 * time.Millisecond
 
-// Process is a replica, with its own links to Redis and to the API server.
-type Process struct {
+var keys = candidate.KeysOf(Namespace, Name)
+
+// world has the servers of one cell.
+type world struct {
 	Cell
-	T        *testing.T
-	Identity string
-	Signal   context.Context // It ends at SIGTERM.
-	Redis    *redlock.Manager
-	Cluster  *rest.Config
-
-	terminate context.CancelFunc
-	toRedis   *bubble.Link
-	api       *leaseserver.Client
-
-	isUnhealthy, apiHangs, apiRefuses atomic.Bool
-
-	began, couldExit, stopped *moment
+	t     *testing.T
+	redis *miniredis.Miniredis
+	api   *leaseserver.Server
+	began chan string // It has room for one term of each process.
 }
 
-// moment is the time of something that happens once. Read at only after done is closed.
-type moment struct {
-	at   time.Time
-	done chan struct{}
-	mark func()
-}
-
-func newMoment() *moment {
-	m := &moment{done: make(chan struct{})}
-	m.mark = sync.OnceFunc(func() {
-		m.at = time.Now()
-		close(m.done)
-	})
-	return m
-}
-
-// since waits for the moment, and returns its time since begin, or never if that is more than limit.
-func (m *moment) since(begin time.Time, limit time.Duration) time.Duration {
-	select {
-	case <-m.done:
-		return m.at.Sub(begin)
-	case <-time.After(max(limit-time.Since(begin), 1)):
-		return never
-	}
-}
-
-// play lets a leader and a follower run, and causes the event.
+// play lets a leader and two followers run, and causes the event.
 func (c Cell) play(t *testing.T) (got outcome) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(2 * c.Lease) }) // The goroutines of a process that has exited still have to end.
-		api := new(leaseserver.Server)
-		server, _ := bubble.Redis(t)
-		memredis.GiveID(server)
-		leader := c.start(t, "leader", server, api)
-		if leader.began.since(time.Now(), c.Lease) == never {
+		w := world{Cell: c, t: t, api: new(leaseserver.Server), began: make(chan string, 4)}
+		w.redis, _ = bubble.Redis(t)
+		memredis.GiveID(w.redis)
+		leader := w.newLeaderProcess("leader", 1)
+		leader.start()
+		select {
+		case <-w.began:
+		case <-time.After(c.Lease):
 			t.Fatal("nobody leads")
 		}
-		time.Sleep(c.Retry / 3)
-		follower := c.start(t, "follower", server, api)
-		time.Sleep(3 * c.Retry)
-
-		begin, limit := time.Now(), 3*c.Lease
-		if c.keepsLeader() {
-			limit = c.Lease + 2*c.Retry
+		for i, identity := range []string{"follower", successor} {
+			time.Sleep(c.phases[i])
+			w.newProcess(identity).start()
 		}
-		leader.suffer(server)
-		got = outcome{leader.couldExit.since(begin, limit), leader.stopped.since(begin, limit), follower.began.since(begin, limit)}
+		time.Sleep(2*c.Retry + c.phases[2])
+
+		operator := w.newProcess("operator").Redis
+		w.causeEvent(leader, operator)
+		got = w.observe(leader)
+		if c.isAsked() || c.event == unhealthy {
+			terms, err := operator.History(t.Context(), keys.Lease, keys.Epoch)
+			must.Succeed(t, err)
+			got.reason = terms[0].Reason
+		}
 	})
 	return got
 }
 
-func (c Cell) start(t *testing.T, identity string, server *miniredis.Miniredis, api *leaseserver.Server) *Process {
-	p := &Process{
-		Cell: c, T: t, Identity: identity, toRedis: bubble.NewLink(server), api: &leaseserver.Client{Server: api},
-		began: newMoment(), couldExit: newMoment(), stopped: newMoment(),
+func (w world) causeEvent(leader *Process, operator *redlock.Manager) {
+	leader.suffer()
+	if w.namesSuccessor() {
+		must.Succeed(w.t, operator.RequestHandover(w.t.Context(), keys.Lease, successor))
 	}
-	p.Signal, p.terminate = context.WithCancel(t.Context())
+	switch w.event {
+	case sigterm:
+		leader.terminate()
+	case stepDown:
+		must.Succeed(w.t, operator.RequestRelease(w.t.Context(), keys.Lease))
+	case handoverAndKill:
+		leader.exit()
+	case redisForgets:
+		w.redis.FlushAll()
+	}
+}
+
+// observe waits for the next leader. Meanwhile it starts the leader again, with the same faults.
+func (w world) observe(leader *Process) outcome {
+	begin, limit := time.Now(), 3*w.Lease
+	if w.keepsLeader() {
+		limit = w.Lease + 2*w.Retry
+	}
+	got, exited := outcome{followed: never}, leader.exited.done
+	var restart <-chan time.Time
+	for got.next == "" && time.Since(begin) < limit {
+		select {
+		case <-exited:
+			exited, restart = nil, time.After(restartTime)
+		case <-restart:
+			again := w.newLeaderProcess(restarted, 2)
+			again.suffer()
+			again.start()
+		case got.next = <-w.began:
+			got.followed = time.Since(begin)
+		case <-time.After(limit - time.Since(begin)):
+		}
+	}
+	got.couldExit, got.stopped = leader.couldExit.since(begin, limit), leader.stopped.since(begin, limit)
+	select {
+	case second := <-w.began:
+		w.t.Errorf("both %s and %s lead", got.next, second)
+	case <-time.After(w.Retry / 2):
+	}
+	return got
+}
+
+func (w world) newLeaderProcess(identity string, instance int) *Process {
+	p := w.newProcess(identity)
+	if w.event == handoverInPod {
+		w.t.Cleanup(kubelet.Start(p.Redis, 1, instance))
+	}
+	return p
+}
+
+func (w world) newProcess(identity string) *Process {
+	p := &Process{
+		Cell: w.Cell, T: w.t, Identity: identity, toRedis: bubble.NewLink(w.redis), api: &leaseserver.Client{Server: w.api},
+		began: w.began, couldExit: newMoment(), stopped: newMoment(), exited: newMoment(),
+	}
+	p.Signal, p.terminate = context.WithCancel(w.t.Context())
 	p.Cluster = &rest.Config{Host: "http://api.invalid", Transport: p}
-	p.toRedis.Delay(bubble.Both, time.Millisecond)
+	latency := time.Millisecond
+	if identity == successor { // It must not win by speed.
+		latency *= 2
+	}
+	p.toRedis.Delay(bubble.Both, latency)
 	var err error
-	p.Redis, err = redlock.NewSingle(p.toRedis.Client(t))
-	must.Succeed(t, err)
-	main := c.entrance.Main
-	if c.Store == plainLease {
+	p.Redis, err = redlock.NewSingle(p.toRedis.Client(w.t))
+	must.Succeed(w.t, err)
+	w.t.Cleanup(func() { _ = p.Redis.Close() })
+	return p
+}
+
+func (p *Process) start() {
+	main := p.entrance.Main
+	if p.Store == plainLease {
 		main = withPlainLease
 	}
 	var running sync.WaitGroup
@@ -116,66 +151,8 @@ func (c Cell) start(t *testing.T, identity string, server *miniredis.Miniredis, 
 		defer p.exit()
 		main(p)
 	})
-	t.Cleanup(func() {
+	p.T.Cleanup(func() {
 		p.exit()
 		running.Wait()
-		_ = p.Redis.Close()
 	})
-	return p
-}
-
-func (p *Process) suffer(server *miniredis.Miniredis) {
-	p.isUnhealthy.Store(p.event == unhealthy || p.event == unhealthyAndHangs)
-	p.apiHangs.Store(p.event == apiHangs || p.event == bothHang || p.event == unhealthyAndHangs)
-	p.apiRefuses.Store(p.event == apiRefuses)
-	switch p.event {
-	case sigterm:
-		p.terminate()
-	case stepDown:
-		must.Succeed(p.T, p.Redis.RequestRelease(p.Signal, "{"+Namespace+"/"+Name+"}:lease"))
-	case redisHangs, bothHang:
-		p.toRedis.Silence()
-	case redisForgets:
-		server.FlushAll()
-	}
-}
-
-// exit ends the work, and keeps the goroutines of the process from reaching any store.
-func (p *Process) exit() {
-	p.apiRefuses.Store(true)
-	p.toRedis.Cut()
-	p.stopped.mark()
-	p.terminate()
-}
-
-// HealthCheck is the health check of the program.
-func (p *Process) HealthCheck(context.Context) error {
-	if p.isUnhealthy.Load() {
-		return errors.New("unhealthy")
-	}
-	return nil
-}
-
-// Leases returns a client that uses p.Cluster.
-func (p *Process) Leases() coordinationv1.LeasesGetter {
-	return coordinationv1.NewForConfigOrDie(p.Cluster)
-}
-
-// RoundTrip is the link to the API server.
-func (p *Process) RoundTrip(r *http.Request) (*http.Response, error) {
-	if p.apiRefuses.Load() {
-		return nil, errors.New("connection refused")
-	}
-	if p.apiHangs.Load() {
-		select {
-		case <-r.Context().Done():
-			return nil, r.Context().Err()
-		case <-p.T.Context().Done():
-			return nil, errors.New("connection reset")
-		}
-	}
-	if !backoff.Sleep(r.Context(), apiLatency) {
-		return nil, r.Context().Err()
-	}
-	return p.api.RoundTrip(r)
 }

@@ -8,7 +8,8 @@ local node, err = check_node(caller)
 if err then return err end
 local left, timer = wait_for_timer(node)
 local reserved = not node.held and wait_for_successor(node, entry.identity or '')
-local yields = left <= 0 and yield_to_better(node, caller)
+node.admitted = not node.held and is_successor(node, entry.identity or '')
+local yields = left <= 0 and not reserved and yield_to_better(node, caller)
 if left > 0 or reserved or yields then add_rank(node, caller) end
 if left > 0 then return report(node, left, left, timer) end
 if reserved then return report(node, reserved) end
@@ -25,7 +26,7 @@ if node.held or type(result) ~= 'string' then return report(node, result) end
 -- A term begins.
 local counter = has_counter() and redis.call('GET', KEYS[2]) or '0'
 if has_history() then begin_entry(entry, node, counter == node.counter and '0' or counter) end
-node.counter, node.admitted = counter, node.reserved
+node.counter = counter
 node.record.lease = nil -- Redis has decided this term
 drop_ranks(node, caller)
 if has_record_key() then start_timer(node, caller, token, ttl) end

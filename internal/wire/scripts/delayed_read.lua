@@ -5,8 +5,11 @@ local node, err = check_node(caller)
 if err then return err end
 add_rank(node, caller)
 node.better = count_better(node, caller)
-if node.reserved and not node.held then -- the successor ranks above all others
-  node.admitted = not wait_for_successor(node, caller.identity)
-  node.better = node.admitted and 0 or 1
+node.admitted = is_successor(node, caller.identity)
+node.passed_over = successor_of(node) and not node.admitted
+if node.admitted then -- the successor ranks above all others
+  node.better = 0
+elseif node.reserved and not node.held then
+  node.better = 1
 end
 return report(node, describe_lease(), wait_for_timer(node))

@@ -10,9 +10,9 @@ if result == 1 then node.held = false end
 if not caller.keeps_timer and stop_timer(node, token) and result == 0 then publish(channel, '') end
 if has_history() then
   local entry = parse_entry(caller.entry)
-  if entry.reason == 'stepped down' then entry.reason = reason_of_rank(node, caller) or entry.reason end
+  entry.reason = reason_with_rank(node, caller, entry.reason)
   if entry.reason ~= 'crashed' then
-    end_entry(entry)
+    end_entry(entry, result == 1 and entry.reason ~= 'expired')
   elseif result == 1 then
     end_crashed_entry(entry)
   end

@@ -51,6 +51,9 @@ func (c *Command) CallScript(s *wire.Script, keys []wire.Arg, args ...wire.Arg) 
 	c.form, c.script, c.keys, c.args = byDigest, s, uint8(len(keys)), slices.Concat(keys, args)
 }
 
+// SendText makes a CallScript take one round trip even if the server has not loaded the script.
+func (c *Command) SendText() { c.form = byText }
+
 // ScriptArgs returns the arguments of CallScript that follow the keys.
 func (c *Command) ScriptArgs() []wire.Arg { return c.args[c.keys:] }
 

@@ -102,10 +102,24 @@ local function drop_stale_reservation(node, caller)
   end
 end
 
--- Rule: a reservation admits only the successor, with or without a suffix after '_'. Returns how many ms any other caller waits.
+-- Returns the successor that a request has named, if any.
+local function successor_of(node)
+  return node.reserved or node.record.successor
+end
+
+-- Reports whether identity is that of the successor, with or without a suffix after '_'.
+local function is_successor(node, identity)
+  local successor = successor_of(node)
+  return successor and string.sub(identity .. '_', 1, #successor + 1) == successor .. '_'
+end
+
+-- Rule: a reservation admits only the successor. It begins at the release, or else when the timer
+-- of the term runs out. Returns how many ms any other caller waits.
 local function wait_for_successor(node, identity)
-  if not node.reserved or string.sub(identity .. '_', 1, #node.reserved + 1) == node.reserved .. '_' then return nil end
-  return redis.call('PTTL', KEYS[4])
+  if not successor_of(node) or is_successor(node, identity) then return nil end
+  if node.reserved then return redis.call('PTTL', KEYS[4]) end
+  local left = timer_left() + reservation_ttl(node.record.ttl)
+  return left > 0 and left
 end
 
 -- Rule: a term starts the timer. It runs 1 ms less than the lease, which was set earlier: an expiry must leave no delay.
@@ -160,7 +174,7 @@ local function report(node, result, left, timer)
   return {
     result, left or 0, timer or '', node.counter, node.restored and 1 or 0, node.record.ttl or '0',
     node.replid or '', node.record.replid == UNCONFIRMED and 1 or 0, node.better or 0, node.admitted and 1 or 0,
-    node.run or node.replid or '', node.is_replica and 1 or 0,
+    node.run or node.replid or '', node.is_replica and 1 or 0, node.passed_over and 1 or 0,
   }
 end
 

@@ -64,13 +64,14 @@ local function continue_entry(entry, node, epoch)
 end
 
 -- Stores the entry of a term that has ended. One without a reason is that of a failed acquisition, or has run nothing, and is removed.
-local function end_entry(entry)
+-- With replaces_notice, it also replaces the end that notice.lua has written.
+local function end_entry(entry, replaces_notice)
   local latest = entry_at(0)
   if latest.id == entry.id and entry.reason == 'forgotten' then
     redis.pcall('DEL', KEYS[5])
   elseif latest.id == entry.id and entry.reason == '' then
     redis.pcall('LTRIM', KEYS[5], 1, -1)
-  elseif latest.id == entry.id and latest.reason == '' then
+  elseif latest.id == entry.id and (latest.reason == '' or replaces_notice) then
     redis.pcall('LSET', KEYS[5], 0, format_entry(entry))
   elseif not latest.id and entry.reason ~= '' and entry.reason ~= 'forgotten' then -- the term has outlived its history
     push_entry(entry)

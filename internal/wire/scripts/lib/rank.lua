@@ -12,9 +12,11 @@ local function count_better(node, caller)
   return count
 end
 
--- Returns why a leader steps down if a better rank waits. The rank of one that cannot work is below every priority.
-local function reason_of_rank(node, caller)
-  return count_better(node, caller) > 0 and (tonumber(caller.rank) < -2 ^ 32 and 'unable to work' or 'outranked')
+-- Returns the reason for the history, which is more precise if a leader steps down for a better
+-- rank. The rank of one that cannot work is below every priority.
+local function reason_with_rank(node, caller, reason)
+  if reason ~= 'stepped down' or count_better(node, caller) == 0 then return reason end
+  return tonumber(caller.rank) < -2 ^ 32 and 'unable to work' or 'outranked'
 end
 
 -- Rule: a candidate that reads the lease, or is refused a free one, adds its rank. No script fails because of that.
@@ -34,7 +36,7 @@ end
 
 -- Rule: a free lease is refused while a better rank waits, until the caller has left it alone for long enough.
 local function yield_to_better(node, caller)
-  if not node.held and not node.reserved and not caller.has_yielded then node.better = count_better(node, caller) end
+  if not node.held and not node.admitted and not caller.has_yielded then node.better = count_better(node, caller) end
   return (node.better or 0) > 0
 end
 
