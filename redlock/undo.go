@@ -88,6 +88,9 @@ func (u *undoPhase) prepare(ctx context.Context, i int) *transport.Command {
 	}
 	c.Ctx, c.Node, c.Handler, c.Urgent, c.SendBefore = ctx, i, u, true, time.Now().Add(u.timeout)
 	u.l.prepareRelease(c)
+	if term := u.l.exchange.request().Copy; term != nil && !term.IsVacancyCheck {
+		c.SendText() // With OrLease, the process may exit before a NOSCRIPT could arrive.
+	}
 	return c
 }
 
