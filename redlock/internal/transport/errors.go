@@ -194,6 +194,10 @@ func IsUnavailable(err error) bool {
 	}, func(code string) bool { return hasCode(err, code) })
 }
 
+// hidesRedirect reports whether a former primary of a Cluster may return err instead of MOVED.
+// A wrong password does not count, because a reload would only try it on every other server.
+func hidesRedirect(err error) bool { return IsUnavailable(err) && !IsUnauthenticated(err) }
+
 // isDemoted reports whether err is what a former primary says to a write. Redis 6 puts the code of a script's error into the text.
 func isDemoted(err error) bool {
 	return IsReply(err) && (strings.Contains(err.Error(), "NOREPLICAS ") || strings.Contains(err.Error(), "READONLY "))

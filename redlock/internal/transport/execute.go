@@ -203,6 +203,8 @@ func (s *sender) deliver(c *Command, v any, err error) {
 	if err != nil {
 		if !IsReply(err) {
 			s.onNoAnswer()
+		} else if hidesRedirect(err) {
+			s.reloadState()
 		}
 		if _, ok := s.client.(clusterClient); ok && hasCode(err, "MOVED") {
 			err = errRedirected
