@@ -28,6 +28,11 @@ type Node struct {
 	Name string
 
 	// Client is the client that the Manager uses. The Connection closes it.
+	//
+	// A connection that you keep, as with Conn or Watch, can be mistaken for an unused one, and
+	// closed after 30s without a command or a read. That happens if it has sent nothing but Hello,
+	// Auth or Info, or if its last command was a Cluster command, or a Do of "SET", "EVAL",
+	// "EVALSHA", "PTTL", "PUBSUB" or "INFO" in upper case. Send a Ping last to keep it open.
 	Client redis.UniversalClient
 }
 

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/ndyakov/go-redlock/internal/backoff"
 )
 
 // errClosedAtHandshake lists the causes, because a server cannot send an error reply before the TLS handshake.
@@ -63,6 +65,9 @@ func (d *dialer) openSocket(ctx context.Context, addr string, timeout time.Durat
 		if refused := d.throttle.admit(addr, current); refused != nil {
 			return failedSocket(refused), nil
 		}
+	}
+	if delay := d.throttle.reserveDial(addr); delay > 0 {
+		backoff.Sleep(ctx, delay) // If ctx ends, the dial reports it.
 	}
 	conn, err := d.open(ctx, addr, timeout, tcp)
 	if err != nil {
@@ -130,7 +135,7 @@ func (d *dialer) openOnce(ctx context.Context, addr, serverName string, tcp dial
 		config.InsecureSkipVerify, config.VerifyConnection = verify != nil, verify
 		conn := tls.Client(raw, config)
 		if err = conn.HandshakeContext(ctx); err == nil {
-			return tlsConn{conn, raw.(syscall.Conn)}, nil
+			return &tlsConn{Conn: conn, socket: raw.(syscall.Conn)}, nil
 		}
 		if refused := (*tls.CertificateVerificationError)(nil); errors.As(err, &refused) {
 			err = d.secrets.explainRefusal(refused)
@@ -143,11 +148,3 @@ func (d *dialer) openOnce(ctx context.Context, addr, serverName string, tcp dial
 	_ = raw.Close()
 	return nil, &net.OpError{Op: "dial", Net: raw.RemoteAddr().Network(), Addr: raw.RemoteAddr(), Err: err}
 }
-
-// tlsConn shows its socket to the pool of go-redis, which then drops an idle connection that the server has closed.
-type tlsConn struct {
-	net.Conn
-	socket syscall.Conn
-}
-
-func (c tlsConn) SyscallConn() (syscall.RawConn, error) { return c.socket.SyscallConn() }

@@ -122,8 +122,9 @@ func (t *tracker) check(ctx context.Context) {
 func (t *tracker) findStale(ctx context.Context) (stale []net.Conn) {
 	open := t.conns.open()
 	switch {
-	case len(open) == 0:
-	case t.knowsServer(ctx):
+	case len(open) == 0 && t.dialer.ips.get(t.options.Addr) == "":
+		// Neither a connection nor a known IP can lead to a former primary.
+	case len(open) == 0, t.knowsServer(ctx):
 		t.connectAnew(ctx, func(c *redis.Client) {
 			if info, _ := t.askInfo(ctx, c.Process); !info.IsReplica() && info.Server().HasID() {
 				stale = t.conns.takeStale(info.Server())
@@ -176,6 +177,7 @@ func (t *tracker) hasLostAnIP(ctx context.Context, conns []net.Conn) bool {
 }
 
 // connectAnew calls use with a client of the server that the address leads to now. It does nothing if that server is unreachable.
+// It also updates the known IP, to which the client falls back when a lookup is slow.
 func (t *tracker) connectAnew(ctx context.Context, use func(*redis.Client)) {
 	conn, err := t.dialer.open(ctx, t.options.Addr, t.dialer.timeout, t.dialer.ips.dialAfterLookup)
 	if err != nil {

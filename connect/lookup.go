@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"sync"
@@ -34,7 +35,11 @@ func (k *knownIPs) dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 	conn, err := (&net.Dialer{Control: onResolved}).DialContext(byName, "tcp", addr)
 	if err != nil && byName.Err() != nil && ctx.Err() == nil {
-		conn, err = new(net.Dialer).DialContext(ctx, "tcp", known)
+		// A check may find a newer IP at any time, so read it late, and do not write it back.
+		known = cmp.Or(k.get(addr), known)
+		if conn, err = new(net.Dialer).DialContext(ctx, "tcp", known); err == nil {
+			return conn, nil
+		}
 	}
 	k.set(addr, conn)
 	return conn, err

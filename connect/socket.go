@@ -3,6 +3,7 @@ package connect
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"sync"
@@ -17,6 +18,10 @@ import (
 //
 // A hook cannot do this: hooks do not see the connection of a command, and the clients for Sentinels have none. So a socket follows its own
 // traffic. It is safe for concurrent use.
+//
+// Give it no further purpose, and delete it when go.mod requires go-redis v9.24. That version
+// closes failed logins, and closes idle connections if ConnMaxLifetimeReapInterval is set. The
+// throttle must then get the results of logins from the handshake hook.
 type socket struct {
 	net.Conn
 	// report gets the error of the login, or nil if the server has accepted it.
@@ -27,6 +32,8 @@ type socket struct {
 	// idle closes the socket idleLimit after the dial, a step of the login, or a pooled command.
 	idle      *time.Timer
 	idleLimit time.Duration
+	// isReading means that the socket is not idle: a subscription, for example, waits on it.
+	isReading atomic.Bool
 
 	mu sync.Mutex
 	// pending is the command that waits for its reply, or "".
@@ -38,8 +45,13 @@ type socket struct {
 }
 
 func newSocket(conn net.Conn, idleLimit time.Duration, report func(error)) *socket {
-	idle := time.AfterFunc(idleLimit, func() { _ = conn.Close() })
-	return &socket{Conn: conn, report: report, idle: idle, idleLimit: idleLimit}
+	s := &socket{Conn: conn, report: report, idleLimit: idleLimit}
+	s.idle = time.AfterFunc(idleLimit, func() {
+		if !s.isReading.Load() {
+			_ = conn.Close()
+		}
+	})
+	return s
 }
 
 // failedSocket returns a socket without a server, whose commands fail with err.
@@ -70,13 +82,28 @@ func (s *socket) recordCommand(name string) error {
 	defer s.mu.Unlock()
 	switch {
 	case s.failure != nil:
-		return s.failure
+		return s.takeFailure(name)
 	case name == giveUpCommand && s.lastError != "":
 		return s.lastError
 	}
 	s.pending = cmp.Or(s.pending, name) // A long command takes several writes.
-	s.closeWhenIdle(isLoginStep(s.pending) || isPooledCommand([]byte(s.pending)))
+	// If no command follows a SELECT, a user of Node.Client has sent it, and keeps the connection.
+	mayBeAbandoned := isLoginStep(s.pending) && s.pending != "select"
+	s.closeWhenIdle(mayBeAbandoned || isPooledCommand([]byte(s.pending)))
 	return nil
+}
+
+// takeFailure returns the error for a command on a failed socket. The caller holds s.mu.
+//
+// Without a password, go-redis ignores a refused HELLO, so the next command gets the refusal too.
+// go-redis takes that for a reply, and keeps the socket. Its pool cannot check a socket on Windows,
+// so later commands must find a broken connection.
+func (s *socket) takeFailure(command string) error {
+	failure := s.failure
+	if errors.As(failure, new(refusal)) && command != "hello" && command != "auth" {
+		s.failure = fmt.Errorf("%w after a refused login: %v", io.EOF, failure)
+	}
+	return failure
 }
 
 func (s *socket) closeWhenIdle(mayClose bool) {
@@ -99,7 +126,9 @@ func isPooledCommand(name []byte) bool {
 }
 
 func (s *socket) Read(b []byte) (int, error) {
+	s.isReading.Store(true)
 	n, err := s.Conn.Read(b)
+	s.isReading.Store(false)
 	switch {
 	case s.isPastLogin.Load():
 	case n > 0:

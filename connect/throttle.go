@@ -15,6 +15,12 @@ const (
 
 	// refusalLifetime is how long a refusal counts. It ends the throttling of a server that has gone silent.
 	refusalLifetime = 2 * time.Second
+
+	// dialInterval is the time between two dials to a server that closes new connections.
+	dialInterval = 30 * time.Millisecond
+
+	// maxDialDelay leaves a command most of its timeout, however many dials are waiting.
+	maxDialDelay = 150 * time.Millisecond
 )
 
 // credentials is everything that a client presents at a login.
@@ -27,6 +33,8 @@ type credentials struct {
 type throttle struct {
 	mu     sync.Mutex
 	byAddr map[string]*refusals
+	// nextDial has the servers that have closed their last new connection without a reply.
+	nextDial map[string]time.Time
 }
 
 // refusals describes the logins that one server has refused in a row.
@@ -49,6 +57,7 @@ func (t *throttle) record(addr string, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	maps.DeleteFunc(t.byAddr, func(_ string, r *refusals) bool { return !r.isCurrent() })
+	t.recordClosing(addr, isClosedByServer(err) && !isRefusal(err))
 	if err == nil {
 		delete(t.byAddr, addr)
 	}
@@ -65,6 +74,35 @@ func (t *throttle) record(addr string, err error) {
 	}
 	r.count++
 	r.last, r.lastAt = err, time.Now()
+}
+
+// recordClosing starts or ends the spacing of dials to addr. The caller holds t.mu.
+func (t *throttle) recordClosing(addr string, hasClosed bool) {
+	maps.DeleteFunc(t.nextDial, func(_ string, next time.Time) bool {
+		return time.Since(next) >= refusalLifetime
+	})
+	if t.nextDial == nil {
+		t.nextDial = make(map[string]time.Time)
+	}
+	if !hasClosed {
+		delete(t.nextDial, addr)
+	} else if t.nextDial[addr].IsZero() {
+		t.nextDial[addr] = time.Now()
+	}
+}
+
+// reserveDial returns how long a dial to addr must wait. A proxy closes new connections during a
+// failover, which may end at any moment. So these dials are only spaced, and none is rejected.
+func (t *throttle) reserveDial(addr string) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	next, isClosing := t.nextDial[addr]
+	if !isClosing || time.Since(next) >= refusalLifetime {
+		return 0
+	}
+	delay := min(max(time.Until(next), 0), maxDialDelay)
+	t.nextDial[addr] = time.Now().Add(delay + dialInterval)
+	return delay
 }
 
 // isRefusing reports whether the server at addr has just refused a login.
