@@ -153,7 +153,7 @@ func (l *Lock) rollBack(ctx context.Context, attempt *acquisition, v *votes) *Qu
 		_ = undone.collect(ctx, undone.timeout, func(a answer) bool {
 			if awaited[a.node] {
 				delete(awaited, a.node)
-				v.correct(a, attempt.whyRefusedOwn(a.node))
+				v.correct(a, attempt.whyRefusedOwn(a.node), attempt.grants[a.node].mayBeOwnKey)
 			}
 			return len(awaited) == 0
 		})

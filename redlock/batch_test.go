@@ -260,3 +260,21 @@ func TestCommandsQueuedMeanwhileAreSent(t *testing.T) {
 		}
 	})
 }
+
+func TestRepeatedSetIsNotContentionIfItsReleaseFails(t *testing.T) {
+	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
+		p := w.instance(t, redlock.Config{Attempts: 1})
+		p.warmUp(t)
+		w[0].Server().SetPreHook(func(peer *server.Peer, cmd string, _ ...string) bool {
+			if cmd == "EVALSHA" {
+				peer.WriteError("LOADING Redis is loading the dataset in memory")
+			}
+			return cmd == "EVALSHA"
+		})
+		p.links[0].Hold(bubble.ToClient)
+		time.AfterFunc(100*time.Millisecond, p.links[0].Mend)
+		if err := p.NewLock("k").TryLock(t.Context()); quorumError(t, err).Contended() {
+			t.Errorf("the call takes its own key for that of another holder: %v", err)
+		}
+	})
+}

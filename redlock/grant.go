@@ -90,7 +90,7 @@ func (a *acquisition) prepare(c *transport.Command) {
 func (a *acquisition) OnReply(c *transport.Command, v any, err error) {
 	report, _ := wire.ParseReport(v)
 	g, err := parseGrant(c, report.Result, err, a.m.cfg.RetryDelay)
-	g.delayed = report.Why
+	g.delayed, g.mayBeOwnKey = report.Why, a.l.opts.bare() && c.Repeated()
 	p := a.m.peers[c.Node]
 	a.t.lease.createAnswered(c.Node, c, err == nil && !g.ok && p.SentOnce(c), err)
 	if err == nil && (g.ok || report.Unconfirmed) {
@@ -151,6 +151,9 @@ func (a *acquisition) whyRefusedOwn(node int) error {
 // grant is the answer of a node that was asked for a lease.
 type grant struct {
 	ok bool
+
+	// mayBeOwnKey says that a SET was repeated, so its first copy may have caused the refusal.
+	mayBeOwnKey bool
 
 	// fence is the fencing token of a grant. If a majority must agree on the token, fence is the number that the token must exceed.
 	fence uint64

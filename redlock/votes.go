@@ -18,16 +18,23 @@ func newVotes(nodes int) *votes {
 }
 
 // correct corrects the vote of a node by its answer to the release. If it has refused a lease that it had, the reason is whyRefused.
-func (v *votes) correct(a answer, whyRefused error) {
+func (v *votes) correct(a answer, whyRefused error, mayBeOwnKey bool) {
 	deleted, _ := a.value.(bool)
 	switch n := &v.Nodes[a.node]; {
 	case n.Err == nil && transport.IsPermanent(a.err):
 		n.Err = a.err
 	case n.Denied && a.err == nil && deleted:
-		n.Denied, n.Err = false, whyRefused
-		v.Refused--
-		v.Failed++
+		v.failRefusal(a.node, whyRefused)
+	case n.Denied && mayBeOwnKey && a.err != nil && !errors.Is(a.err, errReplyLost):
+		v.failRefusal(a.node, a.err) // Only the release could have shown whose key it is.
 	}
+}
+
+// failRefusal counts a node that has refused as one that has failed.
+func (v *votes) failRefusal(node int, err error) {
+	v.Nodes[node].Denied, v.Nodes[node].Err = false, err
+	v.Refused--
+	v.Failed++
 }
 
 // mayBeHeld reports whether a majority may have granted the lease, with or without an answer: then others may wait for

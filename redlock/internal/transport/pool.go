@@ -27,7 +27,7 @@ func (s *sender) takeRepeat(c *Command, err error) bool {
 	case c.Repeated():
 	case isClosedByPeer(err):
 		single, pipelined := s.idleConnections()
-		c.maxRepeats = uint8(max(single, pipelined)) + 1
+		c.maxRepeats = uint8(single+pipelined) + 1 // Each repeat may use either pool.
 	case c.Retryable:
 		c.maxRepeats = 1
 	}
