@@ -20,7 +20,7 @@ import (
 
 const (
 	// maxCacheWait is short, because the caller expects an answer from memory.
-	maxCacheWait = time.Second
+	maxCacheWait = 2 * time.Second
 
 	// The pause between two reads doubles, because each read may copy a long list.
 	firstCachePause = time.Millisecond

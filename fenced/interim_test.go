@@ -96,7 +96,7 @@ func TestGetWaitsOnceAndBrieflyForTheCache(t *testing.T) {
 		"no lag":            {0, 0, time.Hour, 0, "done"},
 		"a short lag":       {3 * ms, 0, time.Hour, 3 * ms, "done"},
 		"a late Reconcile":  {time.Minute + 3*ms, time.Minute, time.Hour, 3 * ms, "done"},
-		"a stalled cache":   {time.Hour, 0, time.Hour, time.Second, ""},
+		"a stalled cache":   {time.Hour, 0, time.Hour, 2 * time.Second, ""},
 		"the context ends":  {time.Hour, 0, 20 * ms, 20 * ms, ""},
 		"the context ended": {time.Hour, 0, 0, 0, ""},
 	} {

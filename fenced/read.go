@@ -18,7 +18,7 @@ func (c *Client) HidingStamps() *Client {
 }
 
 // Get reads an object with the embedded client. If a cache has this client's stamp, but not yet the
-// write that followed it, Get waits up to a second for the cache.
+// write that followed it, Get waits up to 2s for the cache.
 func (c *Client) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
 	read := func() error { return c.Client.Get(ctx, key, obj, opts...) }
 	if err := c.readPastInterim(ctx, obj, read); err != nil {
