@@ -13,7 +13,7 @@ import (
 // because the lease expires in any case.
 func (l *Lock) giveNotice(ctx context.Context, ending wire.Ending) {
 	t, s := l.current()
-	if s != held || l.m.beginOperation(ctx) != nil {
+	if s != held || l.m.beginOperation(context.Background()) != nil {
 		return
 	}
 	defer l.m.endOperation()

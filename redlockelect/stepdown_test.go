@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
@@ -36,4 +37,18 @@ func TestRequestedStepDownWaitsForACallbackThatRuns(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLeaderWithADistantRedisShortensItsTermBeforeItExits(t *testing.T) {
+	inWorld(t, usual, func(w *world) {
+		first := w.startLeader()
+		next := w.start('b')
+		first.by.toRedis.Delay(bubble.Both, 100*time.Millisecond)
+		time.Sleep(w.lease)
+		must.Succeed(w.t, next.manager.RequestRelease(w.t.Context(), candidate.KeysOf("ns", "name").Lease))
+		<-first.ctx.Done()
+		if took := w.takeover(first); took > w.margin()+2*time.Second {
+			w.t.Errorf("the next leader begins after %v", took)
+		}
+	})
 }

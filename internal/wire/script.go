@@ -36,12 +36,12 @@ var (
 	RaiseCounter  = load("b7317554b04395bb06b4f22530fc66b3cc3419b6", "lib/counter", "raise_counter")
 	MissingRights = load("7e69c9b34cdfc4e99e85cba8950417e6e5a7494f", "missing_rights")
 
-	delayedAcquire = load("4da1260fb515929bc148ebaf001dc99ee44505c7", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_acquire")
-	CopyTerm       = load("2dd6520aa82192c7e3dc271456ec83d7591f1349", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "copy")
-	RenewCopy      = load("1cf955d640df5ddfa85a7fd35fc0cc8e2461bd06", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "renew_copy")
-	delayedRelease = load("7c1b400ad437abf0ae83098295776ec02ac6bc38", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_release")
-	Notice         = load("95948bd0d01270c04a5acbfc3203099970f1c766", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "notice")
-	delayedRead    = load("b2d6fa59773b4f0e1621c66f69506ae2afd0b571", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "delayed_read")
+	delayedAcquire = load("7a4f3707fcacffa1eb27875c3affe4b748274d55", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_acquire")
+	CopyTerm       = load("3db1d50b4869a7d1046765f1aeb0cb1cb6f43de0", "lib/lease", "lib/counter", "lib/grant", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "copy")
+	RenewCopy      = load("141fa46037a4e5599ace787f1ae3d97bd0ae7403", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "renew_copy")
+	delayedRelease = load("6c45937d9b8175d38e6890d966761baf2507b342", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_release")
+	Notice         = load("bf5fa5ed881bb23974b6cb995a38c6199c68d3bd", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "notice")
+	delayedRead    = load("6000cf6bc0bb087e1464852a5ef0cad0eadf9cec", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "delayed_read")
 )
 
 // Delayed has the variants of scripts for a lease with a lock delay. They take the same arguments and then Evidence, and return a

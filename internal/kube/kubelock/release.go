@@ -72,8 +72,8 @@ func (l *Lock) onElectorStopped() {
 	if t.abandon != nil {
 		t.abandon()
 	}
-	if end.why == asked {
-		t.giveNotice(asked)
+	if end.why == asked && end.driver == PlainElector { // PrepareExit knows a later moment.
+		t.giveNotice(asked, maxExitDelay)
 	}
 }
 
@@ -95,12 +95,16 @@ func (l *Lock) PrepareExit(callbackReturned <-chan struct{}) {
 		return
 	}
 	l.mu.Lock()
-	patience := t.end.timeForCallback(t.margin(), time.Until(t.Lease.ValidUntil()))
+	why, margin := t.end.why, t.margin()
+	patience := t.end.timeForCallback(margin, time.Until(t.Lease.ValidUntil()))
 	l.mu.Unlock()
 	select {
 	case <-callbackReturned:
 		l.advance(t, mayExit)
 	case <-time.After(patience):
+		if why == asked {
+			t.giveNotice(asked, time.Until(t.Lease.ValidUntil())-margin)
+		}
 	}
 }
 
@@ -214,12 +218,16 @@ const maxExitDelay = 250 * time.Millisecond
 func (l *Lock) releaseAfter(t *term, why cause, margin time.Duration) {
 	l.info("Stepping down: the next leader waits, so that this process can stop its work or exit", "epoch", t.Epoch,
 		"margin", margin.Round(time.Millisecond).String())
-	if ttl := margin + max(margin/10, maxExitDelay); l.cfg.checkTTL(ttl) == nil && ttl < time.Until(t.Lease.ValidUntil()) {
+	begin, delay := time.Now(), maxExitDelay
+	if why == asked { // A release may follow, and must not find the connection busy with the notice.
+		delay += maxExitDelay
+	}
+	if ttl := margin + max(margin/10, delay); l.cfg.checkTTL(ttl) == nil && ttl < time.Until(t.Lease.ValidUntil()) {
 		ctx, cancel := context.WithTimeout(context.Background(), maxExitDelay)
 		defer cancel()
 		_ = t.shorten(ctx, ttl)
 	}
-	t.giveNotice(why)
+	t.giveNotice(why, delay-time.Since(begin))
 	time.AfterFunc(margin, func() {
 		l.mu.Lock()
 		t.end.hasHadMargin = true
@@ -230,11 +238,9 @@ func (l *Lock) releaseAfter(t *term, why cause, margin time.Duration) {
 	})
 }
 
-// maxNoticeTime is enough to send a notice. The program does not need the reply.
-const maxNoticeTime = 100 * time.Millisecond
-
 // giveNotice follows the last write of a leader that steps down and may exit before its release.
-func (t *term) giveNotice(why cause) {
+// It waits for timeout, and for maxExitDelay at most.
+func (t *term) giveNotice(why cause, timeout time.Duration) {
 	reason := redlock.EndSteppedDown
 	switch {
 	case why == cutOff: // As with a Lease, the alerts count this as a loss.
@@ -242,7 +248,7 @@ func (t *term) giveNotice(why cause) {
 	case errors.Is(t.Cause(), candidate.ErrUnhealthy):
 		reason = redlock.EndUnhealthy
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), maxNoticeTime)
+	ctx, cancel := context.WithTimeout(context.Background(), min(timeout, maxExitDelay))
 	defer cancel()
 	t.GiveNotice(ctx, reason)
 }

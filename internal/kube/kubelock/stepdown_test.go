@@ -63,3 +63,18 @@ func TestAnotherCandidateLeadsIfTheSuccessorIsAbsent(t *testing.T) {
 		}
 	})
 }
+
+func TestSuccessorIsForgottenLongAfterTheExpiry(t *testing.T) {
+	for _, name := range []string{"named", "another"} {
+		inCluster(t, func(t *testing.T, c cluster) {
+			a := c.start("a")
+			must.Succeed(t, c.redis.Manager(t).RequestHandover(t.Context(), "{ns/name}:lease", "named"))
+			a.toRedis.Silence()
+			a.stop()
+			time.Sleep(3 * leaseDuration)
+			if next := c.start(name); !next.leads() || candidate.From(next.work).Holder().Pinned {
+				t.Errorf("%s does not lead at once, or is pinned", name)
+			}
+		})
+	}
+}

@@ -102,9 +102,13 @@ local function drop_stale_reservation(node, caller)
   end
 end
 
--- Returns the successor that a request has named, if any.
+-- Returns the successor that a request has named, if any. After an expiry the name counts for one
+-- more TTL, because a Kubernetes Lease may become free later.
 local function successor_of(node)
-  return node.reserved or node.record.successor
+  local record = node.record
+  if node.reserved then return node.reserved end
+  if record.successor and timer_left() + record.ttl > 0 then return record.successor end
+  return nil
 end
 
 -- Reports whether identity is that of the successor, with or without a suffix after '_'.
