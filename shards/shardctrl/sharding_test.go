@@ -127,6 +127,7 @@ func TestShardIsHandedOverWhenItsReconciliationsHaveReturned(t *testing.T) {
 				}
 			}()
 		}
+		synctest.Wait() // a announces at this very moment, and would hand over shards whose work has not begun.
 		b := replica(t, server, "b")
 		time.Sleep(5 * time.Second)
 		if owned := b.Assignment().Owned; len(owned) > 0 {
