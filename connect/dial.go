@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
-
-	"github.com/ndyakov/go-redlock/internal/backoff"
 )
 
 // errClosedAtHandshake lists the causes, because a server cannot send an error reply before the TLS handshake.
@@ -65,9 +63,6 @@ func (d *dialer) openSocket(ctx context.Context, addr string, timeout time.Durat
 		if refused := d.throttle.admit(addr, current); refused != nil {
 			return failedSocket(refused), nil
 		}
-	}
-	if delay := d.throttle.reserveDial(addr); delay > 0 {
-		backoff.Sleep(ctx, delay) // If ctx ends, the dial reports it.
 	}
 	conn, err := d.open(ctx, addr, timeout, tcp)
 	if err != nil {

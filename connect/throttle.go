@@ -13,14 +13,12 @@ const (
 	// loginInterval is the time between two throttled logins.
 	loginInterval = 300 * time.Millisecond
 
+	// closedInterval replaces loginInterval if connections are closed without a reply. A proxy does
+	// that during a failover, which may end at any moment.
+	closedInterval = 25 * time.Millisecond
+
 	// refusalLifetime is how long a refusal counts. It ends the throttling of a server that has gone silent.
 	refusalLifetime = 2 * time.Second
-
-	// dialInterval is the time between two dials to a server that closes new connections.
-	dialInterval = 30 * time.Millisecond
-
-	// maxDialDelay leaves a command most of its timeout, however many dials are waiting.
-	maxDialDelay = 150 * time.Millisecond
 )
 
 // credentials is everything that a client presents at a login.
@@ -33,8 +31,6 @@ type credentials struct {
 type throttle struct {
 	mu     sync.Mutex
 	byAddr map[string]*refusals
-	// nextDial has the servers that have closed their last new connection without a reply.
-	nextDial map[string]time.Time
 }
 
 // refusals describes the logins that one server has refused in a row.
@@ -52,57 +48,35 @@ type refusals struct {
 
 func (r *refusals) isCurrent() bool { return r != nil && time.Since(r.lastAt) < refusalLifetime }
 
+func (r *refusals) interval() time.Duration {
+	if isRefusal(r.last) {
+		return loginInterval
+	}
+	return closedInterval
+}
+
 // record takes the error of a login at addr, or nil if the server has accepted it.
 func (t *throttle) record(addr string, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	maps.DeleteFunc(t.byAddr, func(_ string, r *refusals) bool { return !r.isCurrent() })
-	t.recordClosing(addr, isClosedByServer(err) && !isRefusal(err))
 	if err == nil {
 		delete(t.byAddr, addr)
 	}
-	if !isRefusal(err) {
+	r := t.byAddr[addr]
+	hasReason := r != nil && isRefusal(r.last) // A full Redis closes some connections before its reply is read.
+	if !isRefusal(err) && (hasReason || !isClosedByServer(err)) {
 		return
 	}
 	if t.byAddr == nil {
 		t.byAddr = make(map[string]*refusals)
 	}
-	r := t.byAddr[addr]
 	if r == nil {
 		r = new(refusals)
 		t.byAddr[addr] = r
 	}
 	r.count++
 	r.last, r.lastAt = err, time.Now()
-}
-
-// recordClosing starts or ends the spacing of dials to addr. The caller holds t.mu.
-func (t *throttle) recordClosing(addr string, hasClosed bool) {
-	maps.DeleteFunc(t.nextDial, func(_ string, next time.Time) bool {
-		return time.Since(next) >= refusalLifetime
-	})
-	if t.nextDial == nil {
-		t.nextDial = make(map[string]time.Time)
-	}
-	if !hasClosed {
-		delete(t.nextDial, addr)
-	} else if t.nextDial[addr].IsZero() {
-		t.nextDial[addr] = time.Now()
-	}
-}
-
-// reserveDial returns how long a dial to addr must wait. A proxy closes new connections during a
-// failover, which may end at any moment. So these dials are only spaced, and none is rejected.
-func (t *throttle) reserveDial(addr string) time.Duration {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	next, isClosing := t.nextDial[addr]
-	if !isClosing || time.Since(next) >= refusalLifetime {
-		return 0
-	}
-	delay := min(max(time.Until(next), 0), maxDialDelay)
-	t.nextDial[addr] = time.Now().Add(delay + dialInterval)
-	return delay
 }
 
 // isRefusing reports whether the server at addr has just refused a login.
@@ -120,7 +94,7 @@ func (t *throttle) admit(addr string, c credentials) error {
 	switch {
 	case !r.isCurrent():
 	case r.count < freeRefusals || !now.Before(r.nextLogin):
-		r.nextLogin, r.tried, r.hasSkippedWait = now.Add(loginInterval), c, false
+		r.nextLogin, r.tried, r.hasSkippedWait = now.Add(r.interval()), c, false
 	case c != r.tried && !r.hasSkippedWait:
 		r.tried, r.hasSkippedWait = c, true
 	default:

@@ -68,27 +68,3 @@ func TestThrottlingSparesOtherServersAndEnds(t *testing.T) {
 		})
 	}
 }
-
-func TestDialsAreSpacedWhileAServerClosesThem(t *testing.T) {
-	for name, end := range map[string]func(*throttle){
-		"a login succeeds": func(limit *throttle) { limit.record("proxy", nil) },
-		"nobody dials":     func(*throttle) { time.Sleep(2 * refusalLifetime) },
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			var limit throttle
-			for _, want := range []int64{0, 30, 60, 90, 120, 150, 150} {
-				limit.record("proxy", io.EOF)
-				here, there := limit.reserveDial("proxy"), limit.reserveDial("other")
-				if here.Milliseconds() != want || there != 0 {
-					t.Errorf("a dial waits %v, and %v elsewhere; want %dms and 0", here, there, want)
-				}
-			}
-			end(&limit)
-			for range 3 {
-				if delay := limit.reserveDial("proxy"); delay != 0 {
-					t.Errorf("%s: a dial still waits %v", name, delay)
-				}
-			}
-		})
-	}
-}
