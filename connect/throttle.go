@@ -13,9 +13,13 @@ const (
 	// loginInterval is the time between two throttled logins.
 	loginInterval = 300 * time.Millisecond
 
-	// closedInterval replaces loginInterval if connections are closed without a reply. A proxy does
-	// that during a failover, which may end at any moment.
-	closedInterval = 25 * time.Millisecond
+	// closedPause is how long logins are throttled after a connection was closed without a reply. A
+	// proxy does that during a failover, which may end at any moment.
+	closedPause = 25 * time.Millisecond
+
+	// freeClosingTime is how long connections must be closed before that is throttled. A balancer
+	// with one dead backend closes a burst of them sooner than a login at another can succeed.
+	freeClosingTime = 400 * time.Millisecond
 
 	// refusalLifetime is how long a refusal counts. It ends the throttling of a server that has gone silent.
 	refusalLifetime = 2 * time.Second
@@ -35,9 +39,9 @@ type throttle struct {
 
 // refusals describes the logins that one server has refused in a row.
 type refusals struct {
-	count  int
-	last   error
-	lastAt time.Time
+	count           int
+	last            error
+	firstAt, lastAt time.Time
 
 	// nextLogin is when the same credentials may be tried again.
 	nextLogin time.Time
@@ -48,11 +52,12 @@ type refusals struct {
 
 func (r *refusals) isCurrent() bool { return r != nil && time.Since(r.lastAt) < refusalLifetime }
 
-func (r *refusals) interval() time.Duration {
+// isFree reports whether a login need not wait for nextLogin.
+func (r *refusals) isFree(now time.Time) bool {
 	if isRefusal(r.last) {
-		return loginInterval
+		return r.count < freeRefusals
 	}
-	return closedInterval
+	return r.lastAt.Sub(r.firstAt) < freeClosingTime || now.Sub(r.lastAt) >= closedPause
 }
 
 // record takes the error of a login at addr, or nil if the server has accepted it.
@@ -72,7 +77,7 @@ func (t *throttle) record(addr string, err error) {
 		t.byAddr = make(map[string]*refusals)
 	}
 	if r == nil {
-		r = new(refusals)
+		r = &refusals{firstAt: time.Now()}
 		t.byAddr[addr] = r
 	}
 	r.count++
@@ -93,8 +98,8 @@ func (t *throttle) admit(addr string, c credentials) error {
 	r, now := t.byAddr[addr], time.Now()
 	switch {
 	case !r.isCurrent():
-	case r.count < freeRefusals || !now.Before(r.nextLogin):
-		r.nextLogin, r.tried, r.hasSkippedWait = now.Add(r.interval()), c, false
+	case r.isFree(now) || !now.Before(r.nextLogin):
+		r.nextLogin, r.tried, r.hasSkippedWait = now.Add(loginInterval), c, false
 	case c != r.tried && !r.hasSkippedWait:
 		r.tried, r.hasSkippedWait = c, true
 	default:

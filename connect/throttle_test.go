@@ -68,3 +68,25 @@ func TestThrottlingSparesOtherServersAndEnds(t *testing.T) {
 		})
 	}
 }
+
+func TestClosedConnectionsAreThrottledOnlyIfNoLoginSucceedsForAWhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var limit throttle
+		admitted := func() (count int) {
+			for range 10 {
+				if limit.admit("proxy", credentials{}) == nil {
+					limit.record("proxy", io.EOF)
+					count++
+				}
+			}
+			return count
+		}
+		if n := admitted(); n != 10 {
+			t.Errorf("%d dials of a burst are admitted, want 10", n)
+		}
+		time.Sleep(freeClosingTime)
+		if n := admitted(); n != 1 {
+			t.Errorf("%d dials are admitted in an outage, want 1", n)
+		}
+	})
+}
