@@ -101,7 +101,13 @@ func startTrackers(trackers []*tracker, closed <-chan struct{}) (wait func()) {
 		cancel()
 	})
 	for _, t := range trackers {
-		running.Go(func() { t.pacer.run(ctx, func() { t.check(ctx) }, t.conns.loggedInAt) })
+		check := func(admit func()) {
+			if len(t.conns.open()) == 0 { // The command dials, and its timeout has no room for two logins.
+				admit()
+			}
+			t.check(ctx)
+		}
+		running.Go(func() { t.pacer.run(ctx, check, t.conns.loggedInAt) })
 	}
 	return running.Wait
 }

@@ -50,12 +50,14 @@ func (p *pacer) request() {
 
 // run calls check whenever a check is due, until ctx ends. lastLogin returns when the client last made a connection. A login also shows
 // where the address leads, so it postpones the check of an idle process.
-func (p *pacer) run(ctx context.Context, check func(), lastLogin func() time.Time) {
+//
+// A check may call its argument to let waiting commands go ahead early.
+func (p *pacer) run(ctx context.Context, check func(admit func()), lastLogin func() time.Time) {
 	for began := time.Now(); backoff.Sleep(ctx, checkInterval-time.Since(began)); {
 		select {
 		case <-p.wanted:
 			began = time.Now()
-			check()
+			check(func() {})
 		default:
 			began = p.checkAfterIdle(ctx, began, check, lastLogin)
 		}
@@ -64,7 +66,7 @@ func (p *pacer) run(ctx context.Context, check func(), lastLogin func() time.Tim
 
 // checkAfterIdle waits for the next lease command or for idleInterval, and then checks the address. Lease commands wait for that check, for
 // at most checkTimeout. The result is the time at which the check began.
-func (p *pacer) checkAfterIdle(ctx context.Context, lastCheck time.Time, check func(), lastLogin func() time.Time) (began time.Time) {
+func (p *pacer) checkAfterIdle(ctx context.Context, lastCheck time.Time, check func(admit func()), lastLogin func() time.Time) (began time.Time) {
 	gate := make(chan struct{})
 	p.gate.Store(&gate)
 	open := sync.OnceFunc(func() {
@@ -77,7 +79,7 @@ func (p *pacer) checkAfterIdle(ctx context.Context, lastCheck time.Time, check f
 	began = time.Now()
 	if ctx.Err() == nil {
 		defer time.AfterFunc(p.checkTimeout, open).Stop()
-		check()
+		check(open)
 	}
 	return began
 }

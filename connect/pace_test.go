@@ -40,7 +40,7 @@ func startPacer(t *testing.T, checkTime time.Duration) *paced {
 		return p.lastLogin
 	}
 	var running sync.WaitGroup
-	running.Go(func() { p.run(t.Context(), check, lastLogin) })
+	running.Go(func() { p.run(t.Context(), func(func()) { check() }, lastLogin) })
 	t.Cleanup(running.Wait)
 	return p
 }
@@ -128,7 +128,7 @@ func TestClientWorksAfterItsPacerHasEnded(t *testing.T) {
 		p := &paced{pacer: newPacer(lookupTimeout), t: t}
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
-		p.run(ctx, func() { t.Error("it has checked") }, time.Now)
+		p.run(ctx, func(func()) { t.Error("it has checked") }, time.Now)
 		if waited := p.send(wire.Acquire); waited > 0 {
 			t.Errorf("it has waited for %v", waited)
 		}

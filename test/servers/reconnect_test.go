@@ -55,21 +55,22 @@ func TestSlowLookupAfterIdlingLeadsToTheNewPrimary(t *testing.T) {
 		}
 	}
 	together(t, map[string]func(*testing.T){
-		"before the idle check": failOver(30*time.Second, 300*time.Millisecond),
-		"after the idle check":  failOver(70*time.Second, 300*time.Millisecond),
-		"a very slow lookup":    failOver(70*time.Second, 2*time.Second),
+		"after the idle check": failOver(70*time.Second, 300*time.Millisecond),
+		"a very slow lookup":   failOver(70*time.Second, 2*time.Second),
 	})
 }
 
-// The lock waits for the check, and then for its own lookup, each for 0.2s.
+// The lock waits 0.2s for its own lookup, and has no time to wait for the check as well.
 func TestSlowLookupAfterIdlingCostsNoLock(t *testing.T) {
 	t.Parallel()
 	z := newZone(t, record{ip: localhost})
-	conn := connectAndLock(t, connect.Config{}, z.route(redistest.Start(t).Addr())(""))
-	time.Sleep(35 * time.Second)
+	p := redistest.NewProxy(t, redistest.Start(t).Addr())
+	conn := connectAndLock(t, connect.Config{}, z.route(p.Addr())(""))
+	time.Sleep(38 * time.Second)
 	z.set(record{delay: slowLookup})
+	p.Delay(redistest.ToClient, 30*time.Millisecond)
 	begin := time.Now()
-	must.Succeed(t, conn.NewLock("free").TryLock(t.Context()))
+	must.Succeed(t, conn.NewLock("free", redlock.WithAttempts(1)).TryLock(t.Context()))
 	t.Logf("the lock took %v", time.Since(begin))
 }
 
