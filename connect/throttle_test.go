@@ -21,7 +21,7 @@ func TestLoginsInAMinuteOfFailures(t *testing.T) {
 		"a wrong password":             {wrongPassword, false, 202},
 		"a new wrong token every time": {wrongPassword, true, 402},
 		"a full server with TLS":       {errClosedAtHandshake, false, 202},
-		"a proxy in a failover":        {io.EOF, false, calls},
+		"a proxy in a failover":        {io.EOF, false, 2027},
 		"a silent server":              {os.ErrDeadlineExceeded, false, calls},
 	} {
 		synctest.Test(t, func(t *testing.T) {
