@@ -20,11 +20,15 @@ type leaseCall struct {
 
 type leaseCallKey struct{}
 
+// A short lease does not shorten the timeouts of its requests, because a late renewal still extends
+// the mark. An admission webhook that hangs costs a write 10s by default.
+const MinReadTimeout, MinWriteTimeout = 10 * time.Second, 15 * time.Second
+
 // Do makes a call for the Lease, with a timeout, and records its results. The call never waits for the end of an outage.
 func (e *Election) Do(ctx context.Context, kind Kind, call func(context.Context) error) error {
-	timeout := e.deadline()
-	if kind == Write { // An admission webhook that hangs costs a write 10s by default.
-		timeout = e.cfg.LeaseDuration()
+	timeout := max(e.deadline(), MinReadTimeout)
+	if kind == Write {
+		timeout = max(e.cfg.LeaseDuration(), MinWriteTimeout)
 	}
 	return (&leaseCall{election: e, kind: kind}).do(ctx, timeout, call)
 }

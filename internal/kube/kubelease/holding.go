@@ -34,6 +34,8 @@ func (c *Client) Take(ctx context.Context, over *coordinationv1.Lease, claim Cla
 	if err := c.Election.Err(); err != nil {
 		return nil, boottime.Instant{}, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, claim.LeaseDuration) // A later answer could begin no term.
+	defer cancel()
 	object, sent, err := c.write(ctx, over, c.held(over, claim), claim.LeaseDuration)
 	if err != nil {
 		return nil, sent, err
@@ -106,7 +108,7 @@ func (h *Holding) change(ctx context.Context, claim Claim, next func(*coordinati
 		if stored, sent, err = h.client.write(ctx, object, wanted, claim.LeaseDuration); err == nil {
 			observe(stored)
 		}
-		if !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) && !apierrors.IsAlreadyExists(err) {
+		if !isOvertaken(err) && !apierrors.IsNotFound(err) {
 			return sent, err
 		}
 		h.isOutdated = true

@@ -11,13 +11,13 @@ import (
 	"github.com/ndyakov/go-redlock/internal/kube/kubeapi"
 )
 
-// maxSends is how often a request is sent within a LeaseDuration if it gets no answer.
-const maxSends = 3
+// request is one call of client-go for the Lease.
+type request func(context.Context) (*coordinationv1.Lease, error)
 
-// send sends a request, and again after each third of the LeaseDuration without an answer. The first result counts. So a lost request
-// costs no more time than with client-go, and a slow answer is not thrown away.
-func (c *Client) send(ctx context.Context, kind kubeapi.Kind, leaseDuration time.Duration,
-	request func(context.Context) (*coordinationv1.Lease, error)) (*coordinationv1.Lease, error) {
+// send sends a request, and again after each third of the LeaseDuration without an answer. The first
+// result counts. So a lost request costs no more time than with client-go, and a slow answer is not
+// thrown away. Each copy must have a timeout.
+func (c *Client) send(ctx context.Context, leaseDuration time.Duration, request request) (*coordinationv1.Lease, error) {
 	type result struct {
 		object *coordinationv1.Lease
 		err    error
@@ -26,29 +26,40 @@ func (c *Client) send(ctx context.Context, kind kubeapi.Kind, leaseDuration time
 	defer requests.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	known, results := c.Latest(), make(chan result, maxSends)
+	known, first := c.Latest(), make(chan result, 1)
+	resendAfter := leaseDuration / 3
+	// A short lease keeps resending until its first copy times out.
+	maxSends := max(3, int(kubeapi.MinWriteTimeout/max(resendAfter, time.Second)))
 	for sends := 1; ; sends++ {
 		requests.Go(func() {
-			var r result
-			r.err = c.Election.Do(ctx, kind, func(ctx context.Context) (err error) {
-				r.object, err = request(ctx)
-				return err
-			})
-			results <- r
+			object, err := request(ctx)
+			select {
+			case first <- result{object, err}:
+			default:
+			}
 		})
 		var again <-chan time.Time
 		if sends < maxSends {
-			again = time.After(leaseDuration / maxSends)
+			again = time.After(resendAfter)
 		}
 		select {
 		case <-again:
-		case r := <-results:
+		case r := <-first:
 			if r.err == nil {
 				c.observe(known, r.object)
 			}
 			return r.object, r.err
 		}
 	}
+}
+
+// do makes one request, with the timeout of its kind.
+func (c *Client) do(ctx context.Context, kind kubeapi.Kind, request request) (object *coordinationv1.Lease, err error) {
+	err = c.Election.Do(ctx, kind, func(ctx context.Context) (err error) {
+		object, err = request(ctx)
+		return err
+	})
+	return object, err
 }
 
 // observe records an answer. known is the latest Lease from before its request was sent.
