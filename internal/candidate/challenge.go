@@ -4,20 +4,50 @@ import (
 	"context"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/health"
+	"github.com/ndyakov/go-redlock/internal/outage"
 	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
 // challenge is what a follower remembers in order to replace a worse leader. Candidate.mu guards it.
 type challenge struct {
-	// since is when reads began to show, without a break, that leader ranks below this candidate. It is zero if the last read did not.
-	leader *Holder // A pointer keeps the many candidates small that never challenge.
-	since  time.Time
+	// rival is nil unless the leader ranks below this candidate, or cannot work. A pointer keeps
+	// the many candidates small that never challenge.
+	rival *rival
 
 	// requests counts the requests to step down. An equal or better leader resets the count.
 	requests int
 
 	// hasNamedItself says that the last request has named this candidate as the successor.
 	hasNamedItself bool
+}
+
+// rival is a leader that every read since the first has shown with the same rank.
+type rival struct {
+	Holder
+
+	// worseSince is when it began to rank below this candidate without a break, or zero.
+	worseSince time.Time
+
+	// passedBefore is the PassedFor of this candidate's CanWork at the first read.
+	passedBefore time.Duration
+}
+
+// comparison is what a follower knows after one read.
+type comparison struct {
+	own      Rank
+	leader   Holder
+	isBetter bool
+	wait     time.Duration // The follower must be better for this long.
+	canWork  health.Record
+	now      time.Time
+}
+
+// needsPatience reports whether the follower is better only by a check that is unreliable for it too.
+func (c comparison) needsPatience() bool {
+	recovered := c.leader.Rank
+	recovered.Unable = false
+	return c.leader.Unable && !c.own.Unable && c.own.score() <= recovered.score() && c.canWork.Doubt.Lasts()
 }
 
 const (
@@ -65,29 +95,44 @@ func (c *Candidate) Challenge(ctx context.Context, s Observation, leaseDuration 
 		isBetter = false
 	}
 	wait += time.Duration(s.Better) * 2 * c.cfg.RetryPeriod // The best follower asks first.
-	if c.isChallengeDue(h, isBetter, wait) && !s.Requested {
+	read := comparison{own: own, leader: h, isBetter: isBetter, wait: wait, canWork: c.ability.Record(), now: time.Now()}
+	c.mu.Lock()
+	isDue := c.challenge.record(read)
+	c.mu.Unlock()
+	if isDue && !s.Requested {
 		c.askToStepDown(ctx, h)
 	}
 }
 
-// isChallengeDue records a read, and reports whether this candidate has been better than h for wait. Each request doubles the wait, so
-// that a candidate that cannot take over does not keep ending terms.
-func (c *Candidate) isChallengeDue(h Holder, isBetter bool, wait time.Duration) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	ch := &c.challenge
-	switch {
-	case !isBetter:
-		ch.since = time.Time{}
-		if h.Held() { // The leader is at least as good as this candidate.
-			ch.requests = 0
-		}
-		return false
-	case ch.since.IsZero() || !h.SameTerm(*ch.leader) || h.Rank != ch.leader.Rank:
-		ch.leader, ch.since = new(Holder), time.Now()
-		*ch.leader = h
+// record takes a read, and reports whether to ask the leader to step down. Each request doubles the
+// wait, so that a candidate that cannot take over does not keep ending terms.
+func (ch *challenge) record(read comparison) (isDue bool) {
+	h := read.leader
+	if !read.isBetter && h.Held() { // The leader is at least as good as this candidate.
+		ch.requests = 0
 	}
-	return time.Since(ch.since)>>min(ch.requests, maxDoublings) >= wait
+	switch {
+	case !read.isBetter && !(h.Held() && h.Unable):
+		ch.rival = nil
+		return false
+	case ch.rival == nil || !h.SameTerm(ch.rival.Holder) || h.Rank != ch.rival.Rank:
+		ch.rival = &rival{Holder: h, passedBefore: read.canWork.PassedFor}
+	}
+	r := ch.rival
+	if !read.isBetter {
+		r.worseSince = time.Time{}
+		return false
+	}
+	if r.worseSince.IsZero() {
+		r.worseSince = read.now
+	}
+	doublings := min(ch.requests, maxDoublings)
+	if read.needsPatience() {
+		// The follower's check may flap, so its passes need not be in a row. A leader that shares
+		// the fault passes once meanwhile, which changes its rank.
+		return (read.canWork.PassedFor-r.passedBefore-outage.Patience)>>doublings >= read.wait
+	}
+	return read.now.Sub(r.worseSince)>>doublings >= read.wait
 }
 
 // askToStepDown asks h to release the lease. After a failure the next read asks again.

@@ -92,7 +92,7 @@ func (t *Term) AwaitStopCause(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("%w: %w", ErrStopping, context.Cause(ctx))
 	}
-	return t.StopCause()
+	return t.ExplainStepDown(t.StopCause())
 }
 
 // SteppedDown reports whether this leader gives way to others, by itself or because it was asked to.

@@ -24,6 +24,7 @@ type Monitor struct {
 	hasPassed            bool
 	lastResult           error
 	failingSince         time.Time
+	record               Record
 	recovered, unhealthy event
 }
 
@@ -97,6 +98,8 @@ func (m *Monitor) leave() {
 
 func (m *Monitor) run(ctx context.Context) {
 	defer m.forget()
+	log := stateLog{cfg: &m.cfg}
+	defer log.flush()
 	var result chan error // of the only call at a time
 	for ctx.Err() == nil {
 		period, cancel := context.WithTimeout(ctx, m.cfg.Period)
@@ -119,12 +122,9 @@ func (m *Monitor) run(ctx context.Context) {
 			result = nil
 		case <-period.Done():
 		}
-		if ctx.Err() == nil && m.record(err) {
-			if err != nil {
-				m.cfg.Logger.Error(err, m.cfg.Fails)
-			} else {
-				m.cfg.Logger.Info(m.cfg.Recovers)
-			}
+		if ctx.Err() == nil {
+			m.recordResult(err)
+			log.record(err)
 		}
 		<-period.Done()
 		cancel()
@@ -140,15 +140,16 @@ func (m *Monitor) forget() {
 	m.unhealthy.reset()
 }
 
-func (m *Monitor) record(err error) (changed bool) {
+func (m *Monitor) recordResult(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.lastResult = err
+	m.record.add(err == nil, m.cfg.Period)
 	if err == nil {
 		m.unhealthy.reset()
-		changed, m.failures, m.hasPassed = m.failures > 0, 0, true
+		m.failures, m.hasPassed = 0, true
 		m.recovered.happen(nil)
-		return changed
+		return
 	}
 	m.recovered.reset()
 	if m.failures == 0 {
@@ -157,7 +158,16 @@ func (m *Monitor) record(err error) (changed bool) {
 	if m.failures++; m.failures >= cmp.Or(m.cfg.Threshold, defaultThreshold) {
 		m.unhealthy.happen(err)
 	}
-	return m.failures == 1
+}
+
+// Record returns the sum of the results so far.
+func (m *Monitor) Record() Record {
+	if m == nil {
+		return Record{}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.record
 }
 
 // LastResult returns the error of the last check, or nil.

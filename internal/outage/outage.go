@@ -1,4 +1,5 @@
-// Package outage follows the results of a repeated call: for how long it has failed, and which results are worth a line in the log.
+// Package outage follows the results of a repeated call: for how long it has failed, whether it
+// has been reliable of late, and which results are worth a line in the log.
 package outage
 
 import "time"

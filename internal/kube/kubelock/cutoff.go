@@ -2,6 +2,7 @@ package kubelock
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kube/kubeapi"
@@ -12,7 +13,7 @@ import (
 // stepDownCause returns the cause for a leader that steps down now. Without a Kubernetes Lease, only its checks can show a cut-off.
 func (l *Lock) stepDownCause(t *term) cause {
 	both, hasBoth := t.Lease.(*orLeaseTerm)
-	if hasBoth && both.isCutOff() || errors.Is(l.candidate.FailingChecks(), kubeapi.ErrServerLost) {
+	if hasBoth && both.whyCutOff() != nil || errors.Is(l.candidate.FailingChecks(), kubeapi.ErrServerLost) {
 		return cutOff
 	}
 	return asked
@@ -32,4 +33,14 @@ func (l *Lock) diagnose(t *term, reason error) cause {
 		return cutOff
 	}
 	return asked
+}
+
+// explainStepDown adds the reason to a bare ErrSteppedDown, if this process knows it.
+func (t *term) explainStepDown(cause error) error {
+	if both, hasBoth := t.Lease.(*orLeaseTerm); hasBoth && cause == candidate.ErrSteppedDown {
+		if failure := both.whyCutOff(); failure != nil {
+			return fmt.Errorf("%w: it could not renew its Kubernetes Lease: %v", cause, failure)
+		}
+	}
+	return t.ExplainStepDown(cause)
 }

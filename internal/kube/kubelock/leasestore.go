@@ -138,7 +138,12 @@ func (s *leaseStore) observation(h candidate.Holder, t *term) *observation {
 }
 
 func (s *leaseStore) readLease(ctx context.Context) error {
+	begin := time.Now()
 	object, err := s.client.Read(ctx, s.leaseDuration())
+	s.advanceClock()
+	if ctx.Err() == nil {
+		s.follower.RecordReadTime(err == nil, time.Since(begin))
+	}
 	// A new connection may work. After an error the elector would sleep before it tries again.
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		s.follower.RecordFailure()

@@ -1,6 +1,7 @@
 package kubelock
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -231,11 +232,14 @@ func (t *orLeaseTerm) abandon() {
 	t.renewers.Wait()
 }
 
-// isCutOff reports whether the term cannot renew its Kubernetes Lease.
-func (t *orLeaseTerm) isCutOff() bool {
+// whyCutOff returns why the term cannot renew its Kubernetes Lease, or nil if it can.
+func (t *orLeaseTerm) whyCutOff() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return !t.lease.isRenewed()
+	if t.lease.isRenewed() {
+		return nil
+	}
+	return cmp.Or(t.lease.renewal.err, errors.New("the API server does not answer in time"))
 }
 
 // shorten ends the renewals, and makes the term expire after ttl in the stores that answer. The term first stops counting on the

@@ -1,6 +1,10 @@
 package orlease
 
-import "time"
+import (
+	"time"
+
+	"github.com/ndyakov/go-redlock/internal/outage"
+)
 
 // Lease is what one read of the Kubernetes Lease shows.
 type Lease struct {
@@ -55,12 +59,15 @@ type Follower struct {
 	HasCopyEnded bool          // The leader's copy in Redis is known to have ended.
 
 	Trial Trial
+
+	Doubt outage.Doubt // It outlasts a version of the Lease.
 }
 
 // Pass tells the follower that d has passed.
 func (f *Follower) Pass(d time.Duration) {
 	f.Unchanged += d
 	f.SinceRead += d
+	f.Doubt.Pass(d)
 	if f.Trial.Writes > 0 {
 		f.Trial.SinceFirst += d
 	}
@@ -72,7 +79,8 @@ func (f *Follower) Pass(d time.Duration) {
 // RecordLease records a read of the Lease.
 func (f *Follower) RecordLease(l Lease) {
 	if l.Version != f.Lease.Version {
-		*f = Follower{Lease: l}
+		f.recordRenewal()
+		*f = Follower{Lease: l, Doubt: f.Doubt}
 		return
 	}
 	if !f.HasFailed {

@@ -72,7 +72,9 @@ func TestFollowerAsksOnlyAfterTwoWritesBetweenWhichTheLeaderHadTime(t *testing.T
 		{passes(time.Second), Write},
 		{confirmed, Wait},
 		{passes(5 * time.Second), Write},
-		{refused, Write},
+		{refused, Wait},
+		{passes(24 * time.Second), Wait},
+		{passes(time.Second), Write},
 		{confirmed, Wait},
 		{passes(4 * time.Second), Wait},
 		{passes(time.Second), Write},
@@ -81,6 +83,57 @@ func TestFollowerAsksOnlyAfterTwoWritesBetweenWhichTheLeaderHadTime(t *testing.T
 		if step.do(); f.Next() != step.want {
 			t.Fatalf("after event %d the step is %d, want %d", i, f.Next(), step.want)
 		}
+	}
+}
+
+func TestTrialBeginsLaterWhileTheFollowerHasDoubt(t *testing.T) {
+	slowRead := func(f *Follower) { f.RecordReadTime(true, 2*time.Second) }
+	lateRenewal := func(f *Follower) {
+		poll(f, 10*time.Second, HasLeader)
+		next := f.Lease
+		next.Version += "+"
+		f.RecordLease(next)
+	}
+	aMinutePasses := func(f *Follower) { f.Pass(time.Minute) }
+	const usual, patient = 10 * time.Second, 35 * time.Second
+	for name, c := range map[string]struct {
+		before []func(*Follower)
+		want   time.Duration
+	}{
+		"a read of 1.5s":              {[]func(*Follower){func(f *Follower) { f.RecordReadTime(true, 1500*time.Millisecond) }}, usual},
+		"a slow read":                 {[]func(*Follower){slowRead}, patient},
+		"a failed read":               {[]func(*Follower){func(f *Follower) { f.RecordReadTime(false, 0) }}, patient},
+		"a slow write":                {[]func(*Follower){func(f *Follower) { f.RecordWrite(true, 5*time.Second) }}, patient},
+		"a slow read a minute ago":    {[]func(*Follower){slowRead, aMinutePasses}, usual},
+		"late renewals alone":         {[]func(*Follower){lateRenewal, lateRenewal}, usual},
+		"late renewals after a doubt": {[]func(*Follower){slowRead, lateRenewal, lateRenewal, aMinutePasses}, patient},
+	} {
+		var f Follower
+		f.RecordLease(marked)
+		for _, event := range c.before {
+			event(&f)
+		}
+		f = Follower{Doubt: f.Doubt}
+		f.RecordLease(marked)
+		for poll(&f, 0, HasLeader); f.Next() == Wait; {
+			poll(&f, time.Second, HasLeader)
+		}
+		if f.Next() != Write || f.Unchanged != c.want {
+			t.Errorf("%s: step %d after %v, want a write after %v", name, f.Next(), f.Unchanged, c.want)
+		}
+	}
+}
+
+func TestSlowWritesDelayATrialOnlyOnceEvenIfItOutlastsTheDoubt(t *testing.T) {
+	var f Follower
+	f.RecordLease(Lease{Version: "1", IsHeld: true, Duration: time.Hour, LeaseDuration: 137 * time.Second, Server: "s"})
+	for f.Next() != Ask && f.Unchanged < time.Hour {
+		if poll(&f, time.Second, HasLeader); f.Next() == Write {
+			f.RecordWrite(true, 3*time.Second)
+		}
+	}
+	if f.Unchanged > 165*time.Second {
+		t.Errorf("the follower asks after %v", f.Unchanged)
 	}
 }
 

@@ -1,16 +1,22 @@
 package orlease
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"math"
+	"math/rand/v2"
+	"net/http"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coordinationv1client "k8s.io/client-go/kubernetes/typed/coordination/v1"
+	"k8s.io/client-go/rest"
 	"k8s.io/utils/ptr"
 
+	"github.com/ndyakov/go-redlock/internal/kube/kubeapi"
 	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
 )
 
@@ -18,6 +24,7 @@ var (
 	errRefused  = errors.New("connection refused")
 	errReset    = errors.New("connection reset by peer")
 	errInternal = apierrors.NewInternalError(errors.New("etcdserver: leader changed"))
+	errTimedOut = apierrors.NewInternalError(errors.New("etcdserver: request timed out"))
 	errNoSpace  = apierrors.NewInternalError(errors.New("etcdserver: mvcc: database space exceeded"))
 	errDenied   = apierrors.NewBadRequest("admission webhook denied the request")
 	errRevoked  = apierrors.NewUnauthorized("Unauthorized")
@@ -35,6 +42,7 @@ func (p *process) apiFate(r leaseserver.Request) leaseserver.Fate {
 	if p.isDead() {
 		fate.Refusal = errRefused
 	}
+	dice := p.nextDice()
 	answerHangs, isWrite := false, r.Verb != leaseserver.Get
 	for _, s := range p.w.strikesOn(p.index) {
 		switch s.kind {
@@ -53,6 +61,16 @@ func (p *process) apiFate(r leaseserver.Request) leaseserver.Fate {
 			fate.Loss = errReset
 		case apiAnswerHangs:
 			answerHangs = true
+		case apiJitters:
+			delay := time.Duration(float64(s.median) * math.Exp(dice.NormFloat64()))
+			fate.RequestDelay += delay / 2
+			fate.AnswerDelay += delay / 2
+		case apiTimesOut, writesTimeOut:
+			if (isWrite || s.kind == apiTimesOut) && dice.Float64() < s.share {
+				fate.Refusal, fate.AnswerDelay = errTimedOut, fate.AnswerDelay+etcdTimeout
+			}
+		case etcdStalls:
+			fate.RequestDelay += p.w.stallLeft(s)
 		case etcdFull:
 			if isWrite && !r.DryRun {
 				fate.Refusal = errNoSpace
@@ -75,6 +93,43 @@ func (p *process) apiFate(r leaseserver.Request) leaseserver.Fate {
 		fate.AnswerDelay = leaseserver.Never
 	}
 	return fate
+}
+
+// etcdTimeout is how long the API server waits for etcd.
+const etcdTimeout = 7 * time.Second
+
+// nextDice counts a request, and returns the source of its luck.
+func (p *process) nextDice() *rand.Rand {
+	p.w.mu.Lock()
+	defer p.w.mu.Unlock()
+	p.requests++
+	return rand.New(rand.NewPCG(p.w.seed<<24|uint64(p.count<<8|p.index), uint64(p.requests)))
+}
+
+// stallLeft returns for how long etcd still stalls. All Pods meet the same stalls.
+func (w *world) stallLeft(s strike) time.Duration {
+	d := dice{rand.New(rand.NewPCG(w.seed, uint64(s.from)))}
+	for end := s.from; end <= w.now(); end += d.between(1500*time.Millisecond, 2500*time.Millisecond) {
+		if end += d.between(4*time.Second, 6*time.Second); end > w.now() {
+			return end - w.now()
+		}
+	}
+	return 0
+}
+
+// apiCheck returns the check of apiwait. Its probes meet the faults of a read.
+func (p *process) apiCheck() func(context.Context) error {
+	cluster := &rest.Config{Host: "http://api", Transport: livez{p.apiClient(0)}}
+	return kubeapi.Install(cluster, true, p.logger().Info).Check
+}
+
+// livez answers each request as the server answers a read of a Lease that does not exist.
+type livez struct{ *leaseserver.Client }
+
+func (l livez) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.URL.Path = "/leases/none"
+	return l.Client.RoundTrip(r)
 }
 
 func (w *world) countRequest() int {

@@ -64,6 +64,8 @@ type life struct {
 	epoch   uint64
 	endedBy kind  // sigterm, kill, or nothing
 	cause   error // of the end of its work
+
+	requests int // to the API server
 }
 
 // strike is one occurrence of a fault.

@@ -23,6 +23,8 @@ type plan struct {
 	pods         []pod // the first one starts first, and so leads first
 	nodes        int   // of Redis; more than one are a Redlock
 	stores       stores
+	isShort      bool // the lease lasts 4s, with the same grace
+	checksAPI    bool // CanWork is the check of apiwait, as in redlockctrl
 	release      bool // ReleaseOnCancel
 	bare         bool // the elector gets the Lock itself, and not what redlockctrl gives to a manager
 	volatile     bool
@@ -30,6 +32,15 @@ type plan struct {
 	emptyLease   bool          // a chart has brought a Lease without a holder
 	restartDelay time.Duration // of a process that has exited by itself
 	faults       []fault
+}
+
+// durations returns the LeaseDuration, the RenewDeadline and the RetryPeriod.
+func (p plan) durations() (lease, renew, retry time.Duration) {
+	if p.isShort {
+		const short = 4 * time.Second
+		return short, short * 2 / 3, short * 2 / 15
+	}
+	return leaseDuration, renewDeadline, retryPeriod
 }
 
 // pod runs one process after another, each with a new identity.
@@ -71,6 +82,8 @@ type fault struct {
 	repeats         int           // how often it comes back
 	pause           time.Duration // before it comes back
 	request, answer time.Duration // the delays of a slow link
+	median          time.Duration // of a random delay
+	share           float64       // of the requests that time out
 	spared          int           // how many nodes of a Redlock it leaves alone
 	detail          string        // what is damaged or refused
 }
@@ -84,6 +97,11 @@ const (
 	apiHangs       kind = "requests to the API server hang"
 	apiLosesAnswer kind = "answers of the API server are lost"
 	apiAnswerHangs kind = "answers of the API server hang"
+
+	apiJitters    kind = "requests take a random time" // It is log-normal with sigma 1.
+	apiTimesOut   kind = "some requests get a 500 after 7s"
+	writesTimeOut kind = "some writes get a 500 after 7s"
+	etcdStalls    kind = "etcd stalls for about 5s, about 2s apart"
 
 	etcdFull     kind = "etcd is full"
 	webhookDeny  kind = "a webhook refuses writes"
@@ -110,13 +128,14 @@ const (
 )
 
 var (
-	apiKinds     = []kind{apiAway, apiEveryFifth, apiSlow, apiHangs, apiLosesAnswer, apiAnswerHangs}
-	partialKinds = []kind{etcdFull, webhookDeny, webhookHangs, tokenRevoked}
-	redisKinds   = []kind{redisAway, redisSilent, redisSlow, redisFlush, redisRestart, redisFailover, twoPrimaries}
+	apiKinds      = []kind{apiAway, apiEveryFifth, apiSlow, apiHangs, apiLosesAnswer, apiAnswerHangs}
+	partialKinds  = []kind{etcdFull, webhookDeny, webhookHangs, tokenRevoked}
+	overloadKinds = []kind{apiJitters, apiTimesOut, writesTimeOut, etcdStalls}
+	redisKinds    = []kind{redisAway, redisSilent, redisSlow, redisFlush, redisRestart, redisFailover, twoPrimaries}
 )
 
 func (k kind) isOfAPI() bool {
-	return slices.Contains(apiKinds, k) || slices.Contains(partialKinds, k) || k == etcdRestored
+	return slices.Contains(slices.Concat(apiKinds, partialKinds, overloadKinds), k) || k == etcdRestored
 }
 func (k kind) isOfRedis() bool { return slices.Contains(redisKinds, k) || k.isHarm() }
 func (k kind) isHarm() bool    { return k == redisDamaged || k == redisRefuses }
@@ -146,6 +165,12 @@ func (f fault) String() string {
 	if f.request+f.answer > 0 {
 		s += fmt.Sprintf(", %v there and %v back", f.request, f.answer)
 	}
+	if f.median > 0 {
+		s += fmt.Sprintf(", median %v", f.median)
+	}
+	if f.share > 0 {
+		s += fmt.Sprintf(", %.0f%% of them", 100*f.share)
+	}
 	if f.repeats > 0 {
 		s += fmt.Sprintf(", %d more times after %v", f.repeats, f.pause)
 	}
@@ -159,6 +184,7 @@ func (p plan) String() string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "seed %d: %d nodes, bare %t, ReleaseOnCancel %t, Volatile %t, AddressTTL %v, empty Lease %t, restarts after %v\n",
 		p.seed, p.nodes, p.bare, p.release, p.volatile, p.addressTTL, p.emptyLease, p.restartDelay)
+	fmt.Fprintf(&s, "  stores %q, short lease %t, CanWork %t\n", p.stores, p.isShort, p.checksAPI)
 	for i, pod := range p.pods {
 		fmt.Fprintf(&s, "  Pod %d: cluster %d, stock %t, proof %t, joins at %v\n", i, pod.cluster, pod.stock, pod.hasProof, pod.joins)
 	}

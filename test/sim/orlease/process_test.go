@@ -73,12 +73,16 @@ func (p *process) runOurs(ctx context.Context) error {
 	}
 	defer manager.Close()
 	cfg := resourcelock.Config{
-		Manager: manager, Namespace: namespace, Name: electionName, Identity: p.name, LeaseDuration: leaseDuration,
+		Manager: manager, Namespace: namespace, Name: electionName, Identity: p.name,
 		FastHandover: true, QuorumFencing: true, Priority: p.priority, Logger: p.logger(),
+	}
+	cfg.LeaseDuration, _, cfg.RetryPeriod = p.w.plan.durations()
+	if p.w.plan.checksAPI {
+		cfg.CanWork = p.apiCheck()
 	}
 	switch lease := (&resourcelock.Lease{Client: p.apiClient(0)}); p.w.plan.stores {
 	case orLease:
-		cfg.OrLease = lease
+		cfg.OrLease, cfg.MaxAPIOutage = lease, grace
 	case andLease:
 		cfg.AndLease = lease
 	}
@@ -103,8 +107,9 @@ func (p *process) runOurs(ctx context.Context) error {
 var enterContainer = func(*process, *resourcelock.Config) (leave func()) { return func() {} }
 
 func (p *process) elect(ctx context.Context, lock rl.Interface) {
+	lease, renew, retry := p.w.plan.durations()
 	leaderelection.RunOrDie(ctx, leaderelection.LeaderElectionConfig{
-		Lock: lock, LeaseDuration: leaseDuration, RenewDeadline: renewDeadline, RetryPeriod: retryPeriod,
+		Lock: lock, LeaseDuration: lease, RenewDeadline: renew, RetryPeriod: retry,
 		ReleaseOnCancel: p.w.plan.release,
 		Callbacks:       leaderelection.LeaderCallbacks{OnStartedLeading: p.work, OnStoppedLeading: func() {}},
 	})

@@ -61,6 +61,9 @@ func run(t *testing.T, p plan, seed uint64, verbose bool) *history {
 	stop()
 	w.running.Wait()
 	time.Sleep(5 * time.Second) // for what is still on a link, and for clients that look every second whether they are closed
+	if p.checksAPI {
+		time.Sleep(time.Minute) // A probe outlasts its check.
+	}
 	w.readWrites()
 	return &w.history
 }
