@@ -47,6 +47,9 @@ func (o *operator) newReconciler(mgr ctrl.Manager) *reconciler {
 func (o *operator) addController(mgr ctrl.Manager) error {
 	r, v := o.newReconciler(mgr), o.variant
 	options := controller.Options{EnableWarmup: &v.IsWarm}
+	if v.IsBusy {
+		options.MaxConcurrentReconciles = busyWorkers
+	}
 	if v.HasRateLimiter {
 		options.MaxConcurrentReconciles = limitedWorkers
 	}

@@ -38,7 +38,8 @@ type gateway struct {
 	token         string // Any other token gets a 401.
 	delay         time.Duration
 	secretsDelay  time.Duration
-	hasNoServer   bool // Every request gets a 503.
+	overload      overload // It is nil while the server is healthy.
+	hasNoServer   bool     // Every request gets a 503.
 	isThrottling  bool
 	brokenAt      time.Time // Connections from before this time get a 500.
 	failEvery     int       // 0 for none
@@ -133,6 +134,8 @@ func (g *gateway) faultsOf(r *http.Request) (hangsUntil <-chan struct{}, delay t
 		g.secretsDelay = 0 // An informer may need a second request, if the server cannot stream lists.
 	}
 	switch {
+	case g.overload != nil:
+		delay, status = g.overload()
 	case g.hasNoServer:
 		status = http.StatusServiceUnavailable
 	case g.isThrottling && !slices.Contains([]string{"/livez", "/readyz", "/healthz"}, r.URL.Path):

@@ -61,6 +61,16 @@ func (r row) stageOf(s setup) stage {
 
 // costRows give the time without work.
 var costRows = []row{
+	// The API server is overloaded.
+	{
+		name: "overload-latency", title: "the API server is overloaded for 10 minutes: random latency, median 4 s",
+		measure: costOfOverload(randomLatency(4 * time.Second)), stage: throughout, variant: variant{IsBusy: true},
+	},
+	{
+		name: "overload-timeouts", title: "the API server is overloaded for 10 minutes: 30% of requests time out",
+		measure: costOfOverload(randomTimeouts(0.3)), stage: throughout, variant: variant{IsBusy: true},
+	},
+
 	// A store is unavailable.
 	{name: "redis-away", title: "Redis is unavailable for 10 minutes", measure: costOf(during(10*time.Minute, redisIsAway)), stage: throughout},
 	{name: "redis-empty", title: "Redis restarts empty", measure: costOf(redisRestartsEmpty)},

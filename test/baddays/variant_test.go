@@ -27,9 +27,12 @@ import (
 // With a rate limiter, 30 busy workers make each request wait for about 13 s.
 const limitedQPS, limitedBurst, limitedWorkers = 2, 10, 30
 
+const busyWorkers = 10
+
 // variant says how the operator of a row differs from the usual one. It is a flag.Value, in JSON.
 type variant struct {
 	IsWarm          bool // The controller has EnableWarmup.
+	IsBusy          bool // The controller has busyWorkers.
 	HasRateLimiter  bool // The rest.Config has a RateLimiter.
 	CachesSecrets   bool // The manager fills a cache of Secrets before its election starts, as it does for an index.
 	ReportsRequests bool // The operator reports each attempt to send a request.
