@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// flaky returns a CanWork that fails half of the time, and always while isDown is set.
+// flaky returns a CanWork that fails three times in five, and always while isDown is set.
 func flaky(seed uint64, isDown *atomic.Bool) func(*Config) {
 	luck := rand.New(rand.NewPCG(seed, 0))
 	return func(cfg *Config) {
 		cfg.CanWork = func(context.Context) error {
-			if luck.IntN(2) == 0 || isDown.Load() {
+			if luck.IntN(5) < 3 || isDown.Load() {
 				return errors.New("the database has timed out")
 			}
 			return nil
@@ -26,8 +26,8 @@ func flaky(seed uint64, isDown *atomic.Bool) func(*Config) {
 func TestCheckThatFlapsEverywhereMovesOnlyALeaderThatNeverPasses(t *testing.T) {
 	inContest(t, func(c contest) {
 		var leaderIsDown, followerIsDown atomic.Bool
-		c.join("leader", 0, flaky(1, &leaderIsDown))
-		c.join("follower", 0, flaky(2, &followerIsDown))
+		c.join("leader", 0, flaky(5, &leaderIsDown))
+		c.join("follower", 0, flaky(6, &followerIsDown))
 		time.Sleep(30 * time.Minute)
 		c.wantLeaders("leader")
 		leaderIsDown.Store(true)
