@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"net/http"
+	"net/http/httptest"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -117,16 +118,31 @@ func (w *world) stallLeft(s strike) time.Duration {
 	return 0
 }
 
-// apiCheck returns the check of apiwait. Its probes meet the faults of a read.
-func (p *process) apiCheck() func(context.Context) error {
-	cluster := &rest.Config{Host: "http://api", Transport: livez{p.apiClient(0)}}
-	return kubeapi.Install(cluster, true, p.logger().Info).Check
+// apiCheck returns the check of apiwait. Its probes meet the faults of a read. With Redis alone the
+// process has an informer, so it probes all the time, and not only for a check.
+func (p *process) apiCheck() (check func(context.Context) error, stop func()) {
+	server := livez{p.apiClient(0)}
+	cluster := &rest.Config{Host: "http://api", Transport: server}
+	check = kubeapi.Install(cluster, true, p.logger().Info).Check
+	if p.w.plan.stores != redisAlone {
+		return check, func() {}
+	}
+	request := httptest.NewRequest(http.MethodGet, "http://api/api/v1/pods?watch=true&allowWatchBookmarks=true", nil)
+	watch, err := cluster.WrapTransport(server).RoundTrip(request)
+	if err != nil {
+		p.w.t.Errorf("%s cannot watch: %v", p.name, err)
+		return check, func() {}
+	}
+	return check, func() { _ = watch.Body.Close() }
 }
 
-// livez answers each request as the server answers a read of a Lease that does not exist.
+// livez grants a watch. It answers any other request like a read of a Lease that does not exist.
 type livez struct{ *leaseserver.Client }
 
 func (l livez) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Query().Has("watch") {
+		return httptest.NewRecorder().Result(), nil
+	}
 	r = r.Clone(r.Context())
 	r.URL.Path = "/leases/none"
 	return l.Client.RoundTrip(r)

@@ -78,7 +78,9 @@ func (p *process) runOurs(ctx context.Context) error {
 	}
 	cfg.LeaseDuration, _, cfg.RetryPeriod = p.w.plan.durations()
 	if p.w.plan.checksAPI {
-		cfg.CanWork = p.apiCheck()
+		var stopInformer func()
+		cfg.CanWork, stopInformer = p.apiCheck()
+		defer stopInformer()
 	}
 	switch lease := (&resourcelock.Lease{Client: p.apiClient(0)}); p.w.plan.stores {
 	case orLease:
