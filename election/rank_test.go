@@ -154,7 +154,7 @@ func TestOutageThatAllShareMovesNothing(t *testing.T) {
 		time.Sleep(defaultRetry / 2)
 		c.join("follower", 0, unless(&second))
 		first.Store(true) // The leader is the first to notice the failure, and the last to notice its end.
-		time.Sleep(defaultRetry)
+		time.Sleep(2 * defaultRetry)
 		second.Store(true)
 		time.Sleep(time.Minute)
 		second.Store(false)

@@ -73,7 +73,16 @@ var apiServerMutants = []mutant{
 		"if true { //",
 		"DryRun(ctx, nil,",
 		"DryRun(ctx, s.object,"}},
-	{"one write of a follower deposes the leader", leaderStays, "internal/kube/orlease/trial.go", []string{
+	{"a follower ignores its own slow reads", "test/sim/orlease.TestOverloadThatAllShareEndsNoTerm", "internal/kube/orlease/trial.go", []string{
+		"	if f.Doubt.Lasts() {",
+		"	if false {"}},
+	{"a short lease shortens the timeout of a write", "internal/kube/kubelease.TestSlowOrLostRenewalSucceedsWithOneWrite", "internal/kube/kubeapi/leasecall.go", []string{
+		"max(e.cfg.LeaseDuration(), MinWriteTimeout)",
+		"e.cfg.LeaseDuration()"}},
+	{"a conflict discards the success of another copy", "internal/kube/kubelease.TestSlowOrLostRenewalSucceedsWithOneWrite", "internal/kube/kubelease/client.go", []string{
+		"copies.Load() == 1",
+		"true"}},
+	{"one write of a follower deposes the leader", "internal/kube/orlease.TestFollowerAsksOnlyAfterTwoWritesBetweenWhichTheLeaderHadTime", "internal/kube/orlease/trial.go", []string{
 		"f.Trial.Writes >= 2",
 		"f.Trial.Writes >= 1"}},
 }

@@ -281,15 +281,6 @@ var mutants = append([]mutant{
 	{"a check that flaps moves the leader", "election.TestCheckThatFlapsEverywhereMovesOnlyALeaderThatNeverPasses", "internal/candidate/challenge.go", []string{
 		"if read.needsPatience() {",
 		"if false {"}},
-	{"a follower ignores its own slow reads", "test/sim/orlease.TestOverloadThatAllShareEndsNoTerm", "internal/kube/orlease/trial.go", []string{
-		"	if f.Doubt.Lasts() {",
-		"	if false {"}},
-	{"a short lease shortens the timeout of a write", "internal/kube/kubelease.TestSlowOrLostRenewalSucceedsWithOneWrite", "internal/kube/kubeapi/leasecall.go", []string{
-		"max(e.cfg.LeaseDuration(), MinWriteTimeout)",
-		"e.cfg.LeaseDuration()"}},
-	{"a conflict discards the success of another copy", "internal/kube/kubelease.TestSlowOrLostRenewalSucceedsWithOneWrite", "internal/kube/kubelease/client.go", []string{
-		"copies.Load() == 1",
-		"true"}},
 	{"a common outage moves the leader", "election.TestOutageThatAllShareMovesNothing", "internal/candidate/challenge.go", []string{
 		"unableChecks = 3",
 		"unableChecks = 0"}},
