@@ -31,7 +31,8 @@ func (p *Proxy) newLink(client *net.TCPConn) *link {
 		reset(client)
 		return nil
 	}
-	l := &link{proxy: p, target: p.target, client: client, done: make(chan struct{})}
+	l := &link{proxy: p, target: p.targets[p.opened%len(p.targets)], client: client, done: make(chan struct{})}
+	p.opened++
 	for i := range l.pipes {
 		l.pipes[i] = &pipe{link: l, lane: &p.lanes[i], toServer: directionOf(i) == ToServer, wake: make(chan struct{}, 1)}
 		if p.silence {

@@ -37,7 +37,8 @@ type Proxy struct {
 	wg     sync.WaitGroup // the acceptor and the links
 
 	mu      sync.Mutex
-	target  string  // of new connections
+	targets []string // of new connections, in turn
+	opened  int
 	lanes   [2]lane // of ToServer and ToClient
 	links   map[*link]struct{}
 	refuse  bool
@@ -71,7 +72,7 @@ func NewProxyAt(tb testing.TB, addr, target string) *Proxy {
 	if err != nil {
 		tb.Fatalf("cannot listen for a proxy of %s: %v", target, err)
 	}
-	p := &Proxy{target: target, ln: ln, links: make(map[*link]struct{})}
+	p := &Proxy{targets: []string{target}, ln: ln, links: make(map[*link]struct{})}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.wg.Go(p.accept)
 	tb.Cleanup(p.end)
@@ -81,11 +82,12 @@ func NewProxyAt(tb testing.TB, addr, target string) *Proxy {
 // Addr returns the host:port of the proxy.
 func (p *Proxy) Addr() string { return p.ln.Addr().String() }
 
-// Retarget leads new connections to target, like a name that has moved. Open connections stay with their server.
-func (p *Proxy) Retarget(target string) {
+// Retarget leads new connections to a target, like a name that has moved. Open connections stay with
+// their server. Several targets get them in turn, as behind a Service.
+func (p *Proxy) Retarget(targets ...string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.target = target
+	p.targets, p.opened = targets, 0
 }
 
 // Replace replaces old by new in each later chunk in dir. It panics unless they are equally long: the protocol counts bytes.

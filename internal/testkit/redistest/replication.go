@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 const (
@@ -129,3 +132,15 @@ func hostPort(addr string) (host, port string) {
 }
 
 func milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
+
+// StartWithReplicas returns a primary and its replicas, without Sentinel. The primary is first.
+func StartWithReplicas(tb testing.TB, replicas int) []*Server {
+	tb.Helper()
+	primary := Start(tb, WithArgs("--repl-diskless-sync-delay", "0"))
+	host, port := hostPort(primary.Addr())
+	servers := append([]*Server{primary}, StartN(tb, replicas, WithArgs("--replicaof", host, port))...)
+	wait.For(tb, "the replicas", func() bool {
+		return strings.Count(primary.Client().Info(tb.Context(), "replication").Val(), "state=online") == replicas
+	})
+	return servers
+}
