@@ -19,7 +19,8 @@ var _ rl.Interface = (*Lock)(nil)
 func (l *Lock) core() *kubelock.Lock { return (*kubelock.Lock)(l) }
 
 // Get returns the current holder's record, or a record without a holder if the lease is free. It returns NotFound only if the lease was
-// never held. Redis failures are reported as other errors.
+// never held. Redis failures are reported as other errors. But the holder returns its own record
+// after a failed renewal, or if Redis does not respond within 0.5s: its renewals must not wait.
 //
 // The raw bytes change with every renewal and with every change of holder, and only then. With OrLease or AndLease they change with
 // every call, and there is no NotFound.

@@ -22,6 +22,9 @@ const (
 	// pollsPerTTL is how often a follower reads the lease per TTL where releases cannot be received: about as often as
 	// client-go with its defaults.
 	pollsPerTTL = 8
+
+	// maxHolderRead is how long a holder waits for a read. Its elector sends no renewal meanwhile.
+	maxHolderRead = 500 * time.Millisecond
 )
 
 // observe reads the lease. A holder waits for the answer no longer than its lease is valid: the end of a term must not wait for
@@ -34,12 +37,7 @@ func (s redisStore) observe(ctx context.Context) (*observation, error) {
 		defer cancel()
 	}
 	before := time.Now()
-	h, err := s.readHolder(ctx)
-	if candidate.IsTimeout(err) && ctx.Err() == nil && t.held() {
-		// client-go releases the lease only after a successful read, so a holder answers for a Redis that stalls.
-		h, err = t.Holder(), nil
-		h.TTL = time.Until(t.Lease.ValidUntil())
-	}
+	h, err := s.readDuring(ctx, t)
 	if err != nil {
 		return nil, s.wrap("reading", err)
 	}
@@ -51,6 +49,24 @@ func (s redisStore) observe(ctx context.Context) (*observation, error) {
 	o.setExpiry(before, h.TTL)
 	s.recordHolder(o)
 	return o, nil
+}
+
+// readDuring is readHolder during the term t, which may be nil. A holder answers for Redis if a
+// renewal has just failed, or if Redis stalls: client-go renews and releases only after a read.
+func (s redisStore) readDuring(ctx context.Context, t *term) (candidate.Holder, error) {
+	if !t.held() {
+		return s.readHolder(ctx)
+	}
+	if !s.isAtRisk(t) {
+		bounded, cancel := context.WithTimeout(ctx, maxHolderRead)
+		defer cancel()
+		if h, err := s.readHolder(bounded); !candidate.IsTimeout(err) || ctx.Err() != nil || !t.held() {
+			return h, err
+		}
+	}
+	h := t.Holder()
+	h.TTL = time.Until(t.Lease.ValidUntil())
+	return h, nil
 }
 
 // readHolder reads the lease. A lock delay needs a TTL, and client-go tells its own only when it tries to acquire. Until then the

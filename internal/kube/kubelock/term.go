@@ -94,13 +94,22 @@ func (l *Lock) recordRenewal(t *term) {
 }
 
 // recordDeadline takes the context of a renewal, whose deadline tells the elector's RenewDeadline.
-func (l *Lock) recordDeadline(ctx context.Context, t *term) {
+// It returns that RenewDeadline, or zero if it is unknown.
+func (l *Lock) recordDeadline(ctx context.Context, t *term) time.Duration {
 	deadline, hasDeadline := ctx.Deadline()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if hasDeadline {
 		t.renewDeadline = max(t.renewDeadline, time.Until(deadline))
 	}
+	return t.renewDeadline
+}
+
+// isAtRisk reports whether the last renewal of t has failed, so that the elector may soon give up.
+func (l *Lock) isAtRisk(t *term) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !t.givesUpAt.IsZero()
 }
 
 func (l *Lock) hasLedIn(t *term) bool {

@@ -81,8 +81,9 @@ func (l *Lock) acquire(ctx context.Context, ler rl.LeaderElectionRecord) error {
 
 // renew renews the lease of t, and tells the work of a leader that has to step down.
 func (l *Lock) renew(ctx context.Context, t *term) error {
-	l.recordDeadline(ctx, t)
-	ctx, cancel := context.WithTimeout(ctx, callTimeout(t.LeaseDuration()))
+	// The elector pauses for a RetryPeriod after two failures, so two calls must reach its deadline.
+	renewDeadline := l.recordDeadline(ctx, t)
+	ctx, cancel := context.WithTimeout(ctx, max(callTimeout(t.LeaseDuration()), renewDeadline/2))
 	defer cancel()
 	err := t.Lease.Extend(ctx, t.LeaseDuration())
 	t.RecordRenewal(err)
