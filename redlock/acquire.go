@@ -26,6 +26,7 @@ import (
 //   - ErrFencingUnsupported, or an error that names the option, for invalid options.
 //
 // A failed TryLock leaves no key behind. Anything that cannot be undone immediately is undone in the background.
+// Until then, such a key does not count as another holder for the Locks of this Manager.
 //
 // The algorithm is described at https://redis.io/docs/latest/develop/clients/patterns/distributed-locks/. TryLock sends SET NX with a
 // random token to all nodes at once. The lease is held if a majority grants it and TTL - elapsed - drift is positive.
@@ -51,7 +52,7 @@ const maxCollisions = 5
 
 func (l *Lock) acquireWithinAttempts(ctx context.Context, limit int) (err error) {
 	for attempts, collisions := 1, backoff.Collisions(0); ; {
-		if err = l.acquireOnce(ctx, false, err); err == nil || isFinal(err) {
+		if err = l.attempt(ctx, false, err); err == nil || isFinal(err) {
 			return err
 		}
 		delay := l.m.retryDelay()
@@ -80,8 +81,23 @@ func (l *Lock) beginAcquire(ctx context.Context) error {
 	return nil
 }
 
-// acquireOnce makes one attempt, with a new token. With askTTL a node that refuses also says how long the lease of the
+// attempt makes one attempt. With askTTL a node that refuses also says how long the lease of the
 // other holder lasts. The error last is that of the attempt before, or nil.
+//
+// A refusal by a leftover does not count, as long as Redis responds quickly enough for another try.
+func (l *Lock) attempt(ctx context.Context, askTTL bool, last error) error {
+	err := l.acquireOnce(ctx, askTTL, last)
+	if !isRefusedByLeftover(err) {
+		return err
+	}
+	end := time.Now().Add(l.m.cfg.OperationTimeout)
+	for repeats := 0; isRefusedByLeftover(err) && repeats < maxCollisions && time.Now().Before(end); repeats++ {
+		err = l.acquireOnce(ctx, askTTL, err)
+	}
+	return err
+}
+
+// acquireOnce asks the nodes for the lease, with a new token.
 func (l *Lock) acquireOnce(ctx context.Context, askTTL bool, last error) error {
 	floor, err := l.fenceFloor(ctx)
 	if err != nil {
@@ -104,7 +120,7 @@ func (l *Lock) acquireOnce(ctx context.Context, askTTL bool, last error) error {
 		err = m.checkReady(ctx)
 	}
 	if err != nil {
-		m.undo(ctx, t.lease, l.timeout())
+		m.abandon(ctx, t.lease, l.timeout())
 		return interruptedError(l.key, err, last)
 	}
 	if v.Verdict() == quorum.Granted && l.hold(t, valid) {
@@ -148,6 +164,9 @@ func (l *Lock) rollBack(ctx context.Context, attempt *acquisition, v *votes) *Qu
 			awaited[i] = true
 		}
 	}
+	if v.Verdict() == quorum.Unknown {
+		l.m.recordLeftover(ls)
+	}
 	undone := l.m.undo(ctx, ls, l.timeout())
 	if len(awaited) > 0 {
 		_ = undone.collect(ctx, undone.timeout, func(a answer) bool {
@@ -158,11 +177,7 @@ func (l *Lock) rollBack(ctx context.Context, attempt *acquisition, v *votes) *Qu
 			return len(awaited) == 0
 		})
 	}
-	for i, p := range l.m.peers {
-		if v.Nodes[i].Denied && p.settler.hasEarlierPending(ls) {
-			v.Nodes[i].Err = errOwnLeftover
-		}
-	}
+	attempt.checkRefusals(ctx, v)
 	failure := v.error("acquire", l.key, ErrNotAcquired)
 	failure.late = late
 	if checkType && failure.Contended() && len(failure.NodeErrors) == 0 && len(awaited) == 0 {

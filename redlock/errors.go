@@ -65,7 +65,8 @@ type QuorumError struct {
 }
 
 // Contended reports whether an acquisition failed because other holders have the lease on so many nodes that no majority was left.
-// Otherwise too few nodes responded.
+// Otherwise too few nodes responded. A key that a failed call of this Manager has left is not
+// another holder.
 func (e *QuorumError) Contended() bool {
 	return e.Operation == "acquire" && e.refused > e.nodes-e.Required
 }
@@ -203,6 +204,3 @@ var errCounterMoved = errors.New("it granted the lease, but another lease has ra
 
 // errOwnKey explains that a node refused the lease because it has the key of this attempt. A command whose reply was lost is repeated.
 var errOwnKey = errors.New("it refused the lease because it already had the key of this attempt: an earlier reply was lost")
-
-// errOwnLeftover explains that a node may have refused the lease because it has the key of an earlier attempt.
-var errOwnLeftover = errors.New("an earlier attempt of this process may still hold the key there; it is being undone")

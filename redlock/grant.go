@@ -22,6 +22,9 @@ type acquisition struct {
 
 	grants []grant // The index is that of the node.
 
+	// hadLeftover has the nodes that had a leftover at the key when the commands were sent.
+	hadLeftover []int
+
 	mu           sync.Mutex
 	received     []answer     // received has the answers so far, but only if a majority must agree on the fencing token.
 	onLateAnswer func(answer) // onLateAnswer gets the answers that come after agree has begun its round. It is nil before.
@@ -33,7 +36,10 @@ func (l *Lock) sendAcquisition(ctx context.Context, t *term, floor uint64, askTT
 	a := &acquisition{l: l, t: t, floor: floor, askTTL: askTTL}
 	a.init(m, l.timeout())
 	a.grants = make([]grant, len(m.peers))
-	for i := range m.peers {
+	for i, p := range m.peers {
+		if p.settler.hasLeftover(l.key) {
+			a.hadLeftover = append(a.hadLeftover, i)
+		}
 		c := a.command(ctx, i, a)
 		a.prepare(c)
 		t.lease.createSent(i, c, t.from, l.opts.expiry)

@@ -18,9 +18,10 @@ type settler struct {
 	node  *transport.Node
 	index int // index is the position of the node in Manager.peers.
 
-	mu      sync.Mutex
-	pending map[*lease]*pendingRelease
-	running bool // The goroutine is running.
+	mu        sync.Mutex
+	pending   map[*lease]*pendingRelease
+	leftovers map[string]int // So many of the pending leases with each key are leftovers.
+	running   bool           // The goroutine is running.
 }
 
 // maxPendingReleases bounds the memory that a node which does not answer can hold.
@@ -40,6 +41,7 @@ type pendingRelease struct {
 	interval            time.Duration
 	remaining           time.Duration // This much of the interval is left.
 	answeredSinceExpiry bool          // The node has answered a release after everything must have expired.
+	isLeftover          bool          // See leftover.go.
 }
 
 // interval returns the shortest time between two releases of a lease.
@@ -48,34 +50,59 @@ func (s *settler) interval() time.Duration { return max(s.node.Timeout/2, time.M
 func (s *settler) add(l *lease) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.pending == nil {
-		s.pending = make(map[*lease]*pendingRelease)
-	}
-	if _, known := s.pending[l]; known {
-		return
-	}
-	if len(s.pending) >= maxPendingReleases {
-		return // The key is left to expire.
-	}
-	s.pending[l] = &pendingRelease{interval: s.interval(), remaining: s.interval()}
-	if !s.running {
-		s.running = s.node.Spawn(s.run)
-	}
-	if !s.running {
-		clear(s.pending) // The Manager is closed, so the keys are left to expire.
+	s.addLocked(l)
+}
+
+// addLeftover is add after a fault, when l may keep the key from the next attempt of this process.
+func (s *settler) addLeftover(l *lease) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.addLocked(l)
+	if d := s.pending[l]; d != nil && !d.isLeftover {
+		d.isLeftover = true
+		s.leftovers[l.lock.key]++
 	}
 }
 
-// hasEarlierPending reports whether the node may still have the key of l for an earlier lease that this process wants to release.
-func (s *settler) hasEarlierPending(l *lease) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for earlier := range s.pending {
-		if earlier != l && earlier.lock.key == l.lock.key && earlier.mayExist(s.index) && earlier.sinceExpiry(s.index) < 0 {
-			return true
+// addLocked leaves the key to expire if too many leases are pending, or if the Manager is closed.
+func (s *settler) addLocked(l *lease) {
+	if s.pending == nil {
+		s.pending, s.leftovers = make(map[*lease]*pendingRelease), make(map[string]int)
+	}
+	if _, known := s.pending[l]; known || len(s.pending) >= maxPendingReleases {
+		return
+	}
+	if s.running = s.running || s.node.Spawn(s.run); s.running {
+		s.pending[l] = &pendingRelease{interval: s.interval(), remaining: s.interval()}
+	}
+}
+
+func (s *settler) removeLocked(l *lease) {
+	if d, key := s.pending[l], l.lock.key; d != nil && d.isLeftover {
+		if s.leftovers[key]--; s.leftovers[key] == 0 {
+			delete(s.leftovers, key)
 		}
 	}
-	return false
+	delete(s.pending, l)
+}
+
+func (s *settler) hasLeftover(key string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.leftovers[key] > 0
+}
+
+// pendingAt returns the pending leases with this key, by their tokens.
+func (s *settler) pendingAt(key string) map[string]*lease {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	byToken := make(map[string]*lease)
+	for l := range s.pending {
+		if l.lock.key == key {
+			byToken[l.token] = l
+		}
+	}
+	return byToken
 }
 
 func (s *settler) run() {
@@ -91,8 +118,7 @@ func (s *settler) run() {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.running = false
-	clear(s.pending)
+	s.running, s.pending, s.leftovers = false, nil, nil
 }
 
 // splitByServer returns the leases whose keys are on the same server together. Only a Cluster has several servers.
@@ -114,9 +140,9 @@ func (s *settler) due() (now []*lease) {
 	for l, d := range s.pending {
 		switch {
 		case !l.mayExist(s.index): // The commands of the lease have not created the key there.
-			delete(s.pending, l)
+			s.removeLocked(l)
 		case l.sinceExpiry(s.index) > maxTransit:
-			delete(s.pending, l)
+			s.removeLocked(l)
 		case l.sinceExpiry(s.index) >= 0 && !d.answeredSinceExpiry:
 			now = append(now, l)
 		default:
@@ -176,7 +202,7 @@ func (s *settler) update(l *lease, settled bool) {
 	d := s.pending[l]
 	switch {
 	case settled:
-		delete(s.pending, l)
+		s.removeLocked(l)
 		return
 	case d == nil:
 		return

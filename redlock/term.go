@@ -168,7 +168,7 @@ func (t *term) OnDue() (then func()) {
 	defer t.l.mu.Unlock()
 	now := boottime.Now()
 	if t.state == lost && !t.releaseAt.IsZero() && !now.Mono().Before(t.releaseAt) {
-		return func() { t.l.m.undo(t.l.m.ctx, t.lease, t.l.timeout()) }
+		return func() { t.l.m.abandon(t.l.m.ctx, t.lease, t.l.timeout()) }
 	}
 	if t.state != held {
 		return nil
@@ -239,7 +239,7 @@ func (t *term) lose(why error, message string) (then func()) {
 	}
 	return func() {
 		if !delayed {
-			m.undo(m.ctx, t.lease, timeout)
+			m.abandon(m.ctx, t.lease, timeout)
 		}
 		// If another store decides who leads, the candidate logs what the loss means.
 		if message != "" && !t.lease.exchange.request().IsSecondary {

@@ -18,6 +18,12 @@ func (m *Manager) undo(ctx context.Context, l *lease, timeout time.Duration) *un
 	return m.release(ctx, l, timeout, l.mayExist)
 }
 
+// abandon is undo for a caller that does not wait for the answers.
+func (m *Manager) abandon(ctx context.Context, l *lease, timeout time.Duration) {
+	m.recordLeftover(l)
+	m.undo(ctx, l, timeout)
+}
+
 func (m *Manager) release(ctx context.Context, l *lease, timeout time.Duration, where func(node int) bool) *undoPhase {
 	u := &undoPhase{l: l, nodes: make([]releaseOnNode, len(m.peers)), unfinished: len(m.peers)}
 	u.init(m, timeout)
@@ -128,7 +134,11 @@ func (u *undoPhase) OnReply(c *transport.Command, v any, err error) {
 	result := r.result
 	u.mu.Unlock()
 
-	if !settled {
+	switch {
+	case settled:
+	case err != nil:
+		p.settler.addLeftover(u.l)
+	default:
 		p.settler.add(u.l)
 	}
 	switch {
@@ -171,7 +181,7 @@ func (u *undoTimeout) OnDue() (then func()) {
 	defer u.mu.Unlock()
 	for i := range u.nodes {
 		if u.nodes[i].stage != releaseDone {
-			u.m.peers[i].settler.add(u.l)
+			u.m.peers[i].settler.addLeftover(u.l)
 		}
 	}
 	return nil

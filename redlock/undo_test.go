@@ -111,35 +111,6 @@ func TestLostReplyAfterContentionIsNotContention(t *testing.T) {
 	s.wantFree(t, key)
 }
 
-// A key that an earlier attempt may have left, and that is still being undone, is distinguished from another client's lease.
-func TestKeyOfAnEarlierAttemptIsNoContention(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, w world) {
-		us, them := w.instance(t, redlock.Config{Attempts: 1}), w.instance(t, redlock.Config{Attempts: 1})
-		us.warmUp(t)
-		l := us.NewLock("k")
-		must.Succeed(t, l.TryLock(t.Context()))
-		synctest.Wait()
-		w.answerReleases("k", 3)
-		wantIs(t, l.Unlock(t.Context()), redlock.ErrLockLost)
-		err := l.TryLock(t.Context())
-		q := quorumError(t, err)
-		if len(q.NodeErrors) == 0 {
-			t.Fatalf("error is %v", err)
-		}
-		for _, why := range q.NodeErrors {
-			if !strings.Contains(why.Error(), "earlier attempt of this process") {
-				t.Errorf("error is %v", err)
-			}
-		}
-		if q := quorumError(t, them.NewLock("k").TryLock(t.Context())); len(q.NodeErrors) != 0 || !q.Contended() {
-			t.Errorf("the error of another process is %v", q)
-		}
-		time.Sleep(time.Minute)
-		must.Succeed(t, l.TryLock(t.Context()))
-		mustRelease(t, l)
-	})
-}
-
 // The release of a cancelled acquisition is executed before the SET, and answered after it.
 func TestReleaseExecutedBeforeTheSet(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {

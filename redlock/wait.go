@@ -124,7 +124,7 @@ func (w wait) acquireAsFirst(q *queue) error {
 		if stop := w.awaitRelease(q); stop != nil {
 			return w.interrupted(stop, err)
 		}
-		if err = l.acquireOnce(w.ctx, q.watch != nil, err); err == nil {
+		if err = l.attempt(w.ctx, q.watch != nil, err); err == nil {
 			q.setHeld(l)
 			return nil
 		}

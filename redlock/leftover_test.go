@@ -1,0 +1,112 @@
+package redlock_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/go-logr/logr"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
+	"github.com/ndyakov/go-redlock/redlock"
+)
+
+func isContended(err error) bool {
+	var q *redlock.QuorumError
+	return errors.As(err, &q) && q.Contended()
+}
+
+// leaveKey makes a call fail whose SET is executed. The next releases are not.
+func (w world) leaveKey(t *testing.T, p *instance, key string, releases int) {
+	t.Helper()
+	w.answerReleases(key, releases)
+	p.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, 600*time.Millisecond) })
+	wantIs(t, p.NewLock(key, redlock.WithAttempts(1)).TryLock(t.Context()), redlock.ErrNotAcquired)
+	p.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, 0) })
+}
+
+func TestCallIsNotRefusedByItsOwnLateAttempt(t *testing.T) {
+	for name, call := range map[string]func(ctx context.Context, p *instance, key string) error{
+		"TryLock": func(ctx context.Context, p *instance, key string) error { return p.NewLock(key).TryLock(ctx) },
+		"TryLock with a script": func(ctx context.Context, p *instance, key string) error {
+			return p.NewLock(key, redlock.WithMetadata("m")).TryLock(ctx)
+		},
+		"TryLock with a lock delay": func(ctx context.Context, p *instance, key string) error {
+			return p.NewLock(key, redlock.WithLockDelay(p.NewWitness(key, "", logr.Logger{}))).TryLock(ctx)
+		},
+		"Lock": func(ctx context.Context, p *instance, key string) error {
+			return p.NewLock(key, redlock.WithMaxWait(1200*time.Millisecond)).Lock(ctx)
+		},
+		"Do": func(ctx context.Context, p *instance, key string) error {
+			return p.Do(ctx, key, func(context.Context) error { return nil }, redlock.WithMaxWait(1200*time.Millisecond))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, w world) {
+				p := w.instance(t, redlock.Config{})
+				p.warmUp(t)
+				for stall := 1400 * time.Millisecond; stall < 2200*time.Millisecond; stall += 100 * time.Millisecond {
+					key := stall.String()
+					w.answerReleases(key, 3)
+					p.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, time.Millisecond); l.Hold(bubble.ToClient) })
+					time.AfterFunc(stall, func() { p.each(func(l *bubble.Link) { l.Release(bubble.ToClient) }) })
+					if err := call(t.Context(), p, key); isContended(err) {
+						t.Errorf("after a stall of %v: %v", stall, err)
+					}
+					time.Sleep(5 * time.Second)
+				}
+			})
+		})
+	}
+}
+
+func TestKeyOfAFailedCallDoesNotRefuseTheNextCall(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, w world) {
+		us, them := w.instance(t, redlock.Config{Attempts: 1}), w.instance(t, redlock.Config{Attempts: 1})
+		us.warmUp(t)
+		l := us.NewLock("k")
+		must.Succeed(t, l.TryLock(t.Context()))
+		synctest.Wait()
+		w.answerReleases("k", 3)
+		wantIs(t, l.Unlock(t.Context()), redlock.ErrLockLost)
+		if err := them.NewLock("k").TryLock(t.Context()); !isContended(err) {
+			t.Fatalf("another process gets %v", err)
+		}
+		us.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, time.Millisecond) })
+		must.Succeed(t, l.TryLock(t.Context()))
+		mustRelease(t, l)
+	})
+}
+
+func TestKeyOfAFailedCallThatCannotBeReleasedIsAnOutage(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, w world) {
+		p := w.instance(t, redlock.Config{})
+		p.warmUp(t)
+		w.leaveKey(t, p, "k", 1000)
+		if err := p.NewLock("k").TryLock(t.Context()); err == nil || isContended(err) || !strings.Contains(err.Error(), "earlier attempt of this process") {
+			t.Errorf("the error is %v", err)
+		}
+	})
+}
+
+func TestAnotherHolderIsContentionAlsoAfterAFailedCall(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, w world) {
+		p := w.instance(t, redlock.Config{})
+		p.warmUp(t)
+		p.each((*bubble.Link).Silence)
+		wantIs(t, p.NewLock("k").TryLock(t.Context()), redlock.ErrNotAcquired)
+		p.each((*bubble.Link).Mend)
+		for _, holder := range []*redlock.Lock{w.instance(t, redlock.Config{}).NewLock("k"), p.NewLock("k")} {
+			must.Succeed(t, holder.TryLock(t.Context()))
+			synctest.Wait()
+			if err := p.NewLock("k").TryLock(t.Context()); !isContended(err) {
+				t.Errorf("the error is %v", err)
+			}
+			mustRelease(t, holder)
+		}
+	})
+}
