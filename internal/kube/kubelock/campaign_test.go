@@ -8,16 +8,21 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 
 	"github.com/ndyakov/go-redlock/internal/kube/kubelock"
+	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/internal/testkit/leaseserver"
 )
 
 // startAsManager runs an elector as redlockctrl does.
 func (c cluster) startAsManager(name string, opts ...option) *pod {
-	p, elector := c.newPod(name, opts...)
+	p, elector := c.newPod(name, append(opts, withLeaseDuration)...)
 	p.setFate(func(leaseserver.Request) leaseserver.Fate { return leaseserver.Fate{AnswerDelay: 5 * time.Millisecond} })
 	elector.Lock = p.lock.Campaign(nil)
 	p.run(c.t, elector)
 	return p
+}
+
+func withLeaseDuration(cfg *kubelock.Config, elector *leaderelection.LeaderElectionConfig) {
+	cfg.LeaseDuration = elector.LeaseDuration
 }
 
 func withoutLease(cfg *kubelock.Config, _ *leaderelection.LeaderElectionConfig) { cfg.OrLease = nil }
@@ -63,4 +68,32 @@ func TestGetOfAUserDoesNotWaitBesideAManager(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestFollowerThatHasLostARaceLogsNoErrorWhenItStops(t *testing.T) {
+	for name, opts := range map[string][]option{"Redis alone": {withoutLease}, "OrLease": nil} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, func(t *testing.T, c cluster) {
+				leader := c.startAsManager("first", opts...)
+				time.Sleep(time.Second)
+				followers := []*pod{c.startAsManager("a", opts...), c.startAsManager("b", opts...)}
+				for _, p := range followers { // Both see the vacancy before either has tried.
+					p.toRedis.Each(func(l *bubble.Link) { l.Delay(bubble.ToClient, 20*time.Millisecond) })
+				}
+				time.Sleep(time.Second)
+				leader.stop()
+				time.Sleep(5 * time.Second)
+				if followers[0].leads() == followers[1].leads() {
+					t.Fatal("there is not exactly one leader")
+				}
+				for _, p := range slices.DeleteFunc(followers, (*pod).leads) {
+					p.stop()
+					<-p.done
+					if len(p.electorErrors) > 0 {
+						t.Errorf("the log has %q", p.electorErrors)
+					}
+				}
+			})
+		})
+	}
 }

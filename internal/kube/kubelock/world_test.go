@@ -68,6 +68,8 @@ type pod struct {
 	mu   sync.Mutex
 	fate func(leaseserver.Request) leaseserver.Fate
 	log  []string
+
+	electorErrors []string
 }
 
 // option changes the configuration of a pod.
@@ -110,7 +112,7 @@ func (c cluster) newPod(name string, opts ...option) (*pod, leaderelection.Leade
 
 // run starts the elector. Its work stops at once, so the lease is released as soon as the elector has stepped down.
 func (p *pod) run(t *testing.T, elector leaderelection.LeaderElectionConfig) {
-	work, cancel := p.lock.Context(context.Background())
+	work, cancel := p.lock.Context(logr.NewContext(context.Background(), funcr.New(p.noteElectorLine, funcr.Options{})))
 	ctx, stop := context.WithCancel(work)
 	p.work, p.stop = work, stop
 	go func() {
@@ -146,6 +148,15 @@ func (p *pod) noteLine(_, line string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.log = append(p.log, line)
+}
+
+// noteElectorLine keeps the errors of client-go's elector apart from the lines of the Lock.
+func (p *pod) noteElectorLine(_, line string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if strings.Contains(line, `"error"=`) {
+		p.electorErrors = append(p.electorErrors, line)
+	}
 }
 
 func (p *pod) linesWith(text string) (lines []string) {
