@@ -138,6 +138,9 @@ func (w *Witness) prepare(c *transport.Command, script *wire.Script, ttl time.Du
 			w.recordReport(c.Node, r, keys, e.Request.IsSecondary)
 			x.recordReport(c.Node, script, r)
 		}
+		if r.IsReplica { // A Service may lead the next connection to the primary.
+			w.m.peers[c.Node].DiscardIdle()
+		}
 		switch {
 		case r.Unconfirmed && r.ReplID != "" && c.Replicated && c.Unconfirmed() == nil:
 			w.memory.RecordConfirmed(c.Node, r.ReplID)

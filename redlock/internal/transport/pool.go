@@ -59,6 +59,9 @@ func PipelinePool(stats redis.PoolStats) redis.PoolStats {
 	return field.Elem().Convert(reflect.TypeOf(stats)).Interface().(redis.PoolStats)
 }
 
+// DiscardIdle is for a caller that has learned from a reply that the server is no primary.
+func (n *Node) DiscardIdle() { n.sender.discardIdle() }
+
 // discardIdle closes the idle connections to a server that may have been replaced. A proxy leads only new connections to the new
 // primary. The client has no method for it, but closes a connection for which it cannot encode a command. Nothing is sent.
 func (s *sender) discardIdle() {
