@@ -104,3 +104,14 @@ func (c *Connection) Close() {
 		c.embedded.Close()
 	}
 }
+
+// OpenAgain returns a Connection to the same nodes that shares nothing with c. It does no I/O. The
+// caller closes the Connection.
+func (c *Connection) OpenAgain() (*Connection, error) {
+	again := newConnection(c.Timeout)
+	if err := again.connect(c.config); err != nil {
+		again.Close()
+		return nil, err
+	}
+	return again, nil
+}

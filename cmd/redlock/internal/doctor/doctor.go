@@ -105,14 +105,21 @@ func examine(ctx context.Context, c *conn.Connection, o Options) Report {
 	var group sync.WaitGroup
 	for i, n := range c.Nodes {
 		checks[i] = nodeCheck{Node: n, timeout: c.Timeout}
-		group.Go(func() { checks[i].run(ctx, o, trial) })
+		group.Go(func() {
+			check := &checks[i]
+			check.examineServers(ctx, o.Samples)
+			check.checkRoles(ctx, c, i)
+			if check.betterAddress == nil {
+				check.tryLeases(ctx, o, trial)
+			}
+		})
 	}
 	group.Wait()
 
 	var servers []facts
 	allLed := true
 	for _, n := range checks {
-		if n.isMisconfigured {
+		if n.betterAddress != nil {
 			r.removeEntriesOf(n.Name)
 		}
 		r.add(n.report)
@@ -120,8 +127,8 @@ func examine(ctx context.Context, c *conn.Connection, o Options) Report {
 		servers = append(servers, n.servers...)
 		allLed = allLed && n.led
 	}
-	if !slices.ContainsFunc(checks, func(n nodeCheck) bool { return !n.isMisconfigured }) {
-		r.Setup = setupOfSentinelsAsServers
+	if !slices.ContainsFunc(checks, func(n nodeCheck) bool { return n.betterAddress == nil }) {
+		r.Setup = *checks[0].betterAddress
 		return r
 	}
 	if allLed {

@@ -12,6 +12,7 @@ import (
 // facts are what the choice of settings needs to know of one primary.
 type facts struct {
 	replicas  int
+	isReplica bool
 	keepsData bool // The server keeps its data through a crash, and when it is full. If that is unknown, keepsData is false.
 	lacksID   bool // INFO does not identify the server. For a server that does not answer, lacksID is false.
 	inCluster bool
@@ -28,6 +29,7 @@ func askFacts(ctx context.Context, client *redis.Client) facts {
 	evictsCounters := info["maxmemory"] != "0" && strings.HasPrefix(info["maxmemory_policy"], "allkeys-")
 	return facts{
 		replicas:  info.Replicas(),
+		isReplica: info.IsReplica(),
 		keepsData: syncs && !evictsCounters,
 		lacksID:   !info.Server().HasID() && (infoErr == nil || lacksRight(infoErr) || lacksCommand(infoErr)),
 		inCluster: info.IsCluster(),

@@ -25,14 +25,17 @@ type nodeCheck struct {
 	servers []facts
 	led     bool // The trial term has succeeded.
 
-	isMisconfigured bool // A wrong Sentinel setting hides the data server. The report has only that finding.
+	// betterAddress is nil unless the address is wrong. The report then has only that finding.
+	betterAddress *Setup
 }
 
-func (n *nodeCheck) run(ctx context.Context, o Options, trial trialKeys) {
-	n.examineServers(ctx, o.Samples)
-	if n.isMisconfigured {
-		return
-	}
+func (n *nodeCheck) rejectAddress(finding string, better Setup) {
+	n.betterAddress = &better
+	n.find(finding)
+}
+
+// tryLeases tries what candidates do.
+func (n *nodeCheck) tryLeases(ctx context.Context, o Options, trial trialKeys) {
 	ownKey := trial.lease
 	if o.Keys != nil {
 		if ownKey = o.Keys.Lease; !n.tryElection(ctx, *o.Keys) {
@@ -102,8 +105,7 @@ func (n *nodeCheck) examineServers(ctx context.Context, samples int) {
 		mu.Lock()
 		defer mu.Unlock()
 		if wrong := (wire.SettingError{}); errors.As(f.waitErr, &wrong) { // A Sentinel responds to PING and INFO, but has no WAIT.
-			n.isMisconfigured = true
-			n.find(wrong.Advice)
+			n.rejectAddress(wrong.Advice, setupOfSentinelsAsServers)
 			return
 		}
 		n.servers = append(n.servers, f)
