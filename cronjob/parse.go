@@ -4,18 +4,17 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math/bits"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/robfig/cron/v3"
 )
 
 // Parse reads a schedule as a Kubernetes CronJob does: five fields (minute, hour, day of month, month, day of week), or one of @yearly,
 // @annually, @monthly, @weekly, @daily, @midnight and @hourly. If both day fields are restricted, either may match. Sunday is 0 or 7.
-// "@every 90m" returns an Every; the minimum interval is one second. Anything else is an error, and so is a date that does not exist.
+// "@every 90m" returns an Every; the minimum interval is one second. Unlike a CronJob, Parse also
+// takes L as a day of month: "0 3 L * *" ticks on the last day of each month. Anything else is an
+// error, and so is a date that does not exist.
 //
 // The time zone is Job.TimeZone. When its clocks change, a fixed time such as "30 2 * * *" ticks once: at the end of the gap if it is
 // skipped, and the first time if it is repeated. A schedule with * in its minute or hour, or with all hours, follows the clock: it has no
@@ -83,6 +82,9 @@ func parseFields(text string, words []string) (Schedule, error) {
 	if err != nil {
 		return nil, err
 	}
+	if slices.ContainsFunc(strings.Split(words[2], ","), isLastDay) {
+		c.monthEnds = monthEndsOf(c.readings)
+	}
 	if c.nextReading(time.Unix(0, 0).UTC()).IsZero() {
 		return nil, errors.New("it never ticks, because none of its months has such a day: give an earlier day or another month. " +
 			"For a job that runs only on demand, give any valid schedule, set Suspend, and use Trigger")
@@ -102,12 +104,12 @@ type cronField struct {
 	names []string
 }
 
-const dayOfWeek = "day of week"
+const dayOfMonth, dayOfWeek = "day of month", "day of week"
 
 var cronFields = [...]cronField{
 	{name: "minute", min: 0, max: 59},
 	{name: "hour", min: 0, max: 23},
-	{name: "day of month", min: 1, max: 31},
+	{name: dayOfMonth, min: 1, max: 31},
 	{name: "month", min: 1, max: 12, names: strings.Fields("jan feb mar apr may jun jul aug sep oct nov dec")},
 	{name: dayOfWeek, min: 0, max: 7, names: strings.Fields("sun mon tue wed thu fri sat")},
 }
@@ -128,7 +130,12 @@ func (f cronField) standardList(list string) (string, error) {
 	return strings.Join(items, ","), nil
 }
 
+func isLastDay(item string) bool { return strings.EqualFold(item, "L") }
+
 func (f cronField) standardItem(item string) (string, error) {
+	if f.name == dayOfMonth && isLastDay(item) {
+		return "31", nil // calendar.monthEnds adds the last days of the shorter months.
+	}
 	span, stepText, hasStep := strings.Cut(item, "/")
 	step, isNumber := wholeNumber(stepText)
 	switch {
@@ -184,10 +191,14 @@ func (f cronField) value(text string) (_ int, isValid bool) {
 // values describes the valid values of the field, for an error message.
 func (f cronField) values() string {
 	numbers := fmt.Sprintf("numbers from %d to %d", f.min, f.max)
-	if len(f.names) == 0 {
+	switch {
+	case f.name == dayOfMonth:
+		return numbers + ", or just L for the last day"
+	case len(f.names) == 0:
 		return numbers
+	default:
+		return fmt.Sprintf("%s, or names from %s to %s", numbers, f.names[0], f.names[len(f.names)-1])
 	}
-	return fmt.Sprintf("%s, or names from %s to %s", numbers, f.names[0], f.names[len(f.names)-1])
 }
 
 // wholeNumber parses a number without a sign. The limit of 30 bits lets the sum of two results fit an int.
@@ -203,91 +214,4 @@ func daysToSunday(first, step int) string {
 		days = append(days, strconv.Itoa(day%7))
 	}
 	return strings.Join(days, ",")
-}
-
-// calendar is the Schedule of five fields or a macro. The library loses and doubles ticks in a zone with daylight saving time, so calendar
-// asks it only for readings. A reading is what a wall clock shows, held as a Time in UTC. calendar converts readings to instants.
-type calendar struct {
-	text     string
-	readings *cron.SpecSchedule
-	// followsClock means that a skipped reading has no tick, and that a repeated reading has two ticks.
-	followsClock bool
-}
-
-// newCalendar gives the library the standard form of text, which must have neither a zone nor @every.
-func newCalendar(text, standard string) (calendar, error) {
-	schedule, err := cron.ParseStandard(standard)
-	if err != nil {
-		return calendar{}, err
-	}
-	readings := schedule.(*cron.SpecSchedule)
-	readings.Location = time.UTC
-	hasAllHours := bits.TrailingZeros64(^readings.Hour) == 24
-	return calendar{text: text, readings: readings, followsClock: hasAllHours}, nil
-}
-
-// String returns the text that Parse got.
-func (c calendar) String() string { return c.text }
-
-// Next implements Schedule.
-func (c calendar) Next(t time.Time) time.Time {
-	zone := t.Location()
-	// If the clock is about to go back, readings that have passed come again.
-	setBack := max(0, utcOffset(t, zone)-utcOffset(t.Add(clockChangeReach), zone))
-	from := t.UTC().Add(utcOffset(t.Add(setBack), zone))
-	// The search needs a limit, because a zone could skip every reading of a schedule.
-	limit := from.AddDate(100, 0, 0)
-
-	var repeat time.Time // repeat is the earliest tick after t at which the clock shows a reading for the second time.
-	for reading := c.nextReading(from); !reading.IsZero() && reading.Before(limit); reading = c.nextReading(reading) {
-		first, last, isSkipped := instantsOf(reading, zone)
-		switch {
-		case isSkipped && c.followsClock:
-			continue
-		case first.After(t) && !repeat.IsZero() && repeat.Before(first):
-			return repeat
-		case first.After(t):
-			return first
-		case last.After(t) && c.followsClock && repeat.IsZero():
-			repeat = last
-		}
-	}
-	return repeat
-}
-
-func (c calendar) nextReading(after time.Time) time.Time {
-	if next := c.readings.Next(after); !next.IsZero() {
-		return next
-	}
-	// The library gives up after five years, but there are eight between the leap days around 2100.
-	return c.readings.Next(after.AddDate(4, 0, 0))
-}
-
-// clockChangeReach is more than any offset from UTC, and less than half the time between two changes of a zone's clocks.
-const clockChangeReach = 24 * time.Hour
-
-// instantsOf returns the first and the last time at which the clocks of a zone show a reading. If the clocks skip the reading, both results
-// are the time of the jump. time.Date is of no use here, because it does not define which instant it picks.
-func instantsOf(reading time.Time, zone *time.Location) (first, last time.Time, isSkipped bool) {
-	oldOffset := utcOffset(reading.Add(-clockChangeReach), zone)
-	newOffset := utcOffset(reading.Add(clockChangeReach), zone)
-	byOld := reading.Add(-oldOffset).In(zone)
-	byNew := reading.Add(-newOffset).In(zone)
-
-	switch isOld, isNew := utcOffset(byOld, zone) == oldOffset, utcOffset(byNew, zone) == newOffset; {
-	case isOld && isNew:
-		return byOld, byNew, false
-	case isOld:
-		return byOld, byOld, false
-	case isNew:
-		return byNew, byNew, false
-	default:
-		_, jump := byNew.ZoneBounds()
-		return jump, jump, true
-	}
-}
-
-func utcOffset(t time.Time, zone *time.Location) time.Duration {
-	_, seconds := t.In(zone).Zone()
-	return time.Duration(seconds) * time.Second
 }

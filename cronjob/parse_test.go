@@ -44,7 +44,12 @@ var refusedSchedules = map[string]string{
 	"1-2-3 * * * *":                `"1-2-3" is not`,
 	"99999999999999999999 * * * *": "is not one of its values",
 	"\xff * * * *":                 `"\xff" is not`,
-	"0 0 L * *":                    `"L" is not`,
+	"0 0 L-3 * *":                  `"L-3" is not one of its values or a range of them: give numbers from 1 to 31, or just L`,
+	"0 0 LW * *":                   `"LW" is not`,
+	"0 0 L/2 * *":                  `"L" is not`,
+	"0 0 25-L * *":                 `"25-L" is not`,
+	"0 0 * * L":                    `in the day of week, "L" is not`,
+	"0 L * * *":                    `in the hour, "L" is not`,
 	"0 0 15W * *":                  `"15W" is not`,
 	"0 0 * * 5L":                   `"5L" is not`,
 	"0 0 * * fri#3":                `"fri#3" is not`,
@@ -132,6 +137,10 @@ func TestParsedScheduleTicksOnItsDays(t *testing.T) {
 		"0 0 13 * fri":      "Fri 8 Jan 00:00, Wed 13 Jan 00:00, Fri 15 Jan 00:00",
 		"0 0 */2 * mon":     "Sun 3 Jan 00:00, Mon 4 Jan 00:00, Tue 5 Jan 00:00", // a step restricts a field
 		"0 0 */1 * mon":     "Mon 4 Jan 00:00, Mon 11 Jan 00:00",
+		"0 3 L * *":         "Sun 31 Jan 03:00, Sun 28 Feb 03:00, Wed 31 Mar 03:00, Fri 30 Apr 03:00",
+		"0,30 23 l feb ?":   "Sun 28 Feb 23:00, Sun 28 Feb 23:30, Tue 29 Feb 23:00",
+		"0 0 15,L 2,4 *":    "Mon 15 Feb 00:00, Sun 28 Feb 00:00, Thu 15 Apr 00:00, Fri 30 Apr 00:00",
+		"0 0 L 4 mon":       "Mon 5 Apr 00:00, Mon 12 Apr 00:00, Mon 19 Apr 00:00, Mon 26 Apr 00:00, Fri 30 Apr 00:00",
 		"0 0 31 4 mon":      "Mon 5 Apr 00:00, Mon 12 Apr 00:00",
 	} {
 		wantParsedTicks(t, text, friday, "Mon 2 Jan 15:04", want)
@@ -343,7 +352,7 @@ func FuzzParse(f *testing.F) {
 	for text := range refusedSchedules {
 		f.Add(text, repeatedHour, uint8(0))
 	}
-	for i, text := range []string{"30 2 * * *", "*/15 * * * *", "0 0 29 2 *", "0 9-17/2 ?,1 jan-jun 5-7", "@weekly", "@every 90m"} {
+	for i, text := range []string{"30 2 * * *", "*/15 * * * *", "0 0 29 2 *", "0 9-17/2 ?,1 jan-jun 5-7", "@weekly", "@every 90m", "30 2 L * *"} {
 		f.Add(text, repeatedHour, uint8(i))
 	}
 	var zones []*time.Location
