@@ -12,6 +12,8 @@ type memory struct {
 	record runs.LastRun
 	// lost is nil unless Redis lacks the latest record. It then points to the older record that Redis has.
 	lost *runs.LastRun
+	// readAt is when this replica last read or checked the record, by the monotonic clock.
+	readAt time.Time
 	// quietSince is when this replica last saw the record get a new schedule, tick, question or answer. See rollout.go.
 	quietSince time.Time
 	// held is the last known fencing token of the lease, or 0.

@@ -10,8 +10,9 @@ import (
 // reported is what the log and Config.OnChange have been told of a job.
 type reported struct {
 	status shownState
-	// loggedAt is when the problem in status was last logged.
-	loggedAt time.Time
+	// loggedAt is when the last problem was logged, and loggedReason is its reason.
+	loggedAt     time.Time
+	loggedReason runs.Reason
 
 	// followedThrough is the Through of the record for which reportOtherSchedule last logged.
 	followedThrough time.Time
@@ -57,7 +58,8 @@ func isBlocking(reason runs.Reason) bool {
 func (w *worker) reportProblem(s *runs.Summary, isNew bool) {
 	repeatAfter, cause := time.Hour, w.obstacles.err
 	if s.Reason == runs.ReasonRedis || s.Reason == runs.ReasonFenceFloor {
-		repeatAfter = time.Minute
+		// These faults can come and go with each tick, so their return is no news.
+		repeatAfter, isNew = time.Minute, s.Reason != w.reported.loggedReason
 	} else {
 		cause = errors.New(s.Result)
 	}
@@ -67,7 +69,7 @@ func (w *worker) reportProblem(s *runs.Summary, isNew bool) {
 	case isExpected && isNew:
 		w.log.Info("The job does not run", "reason", s.Reason, "detail", s.Result)
 	case !isExpected && isBlocking(s.Reason) && (isNew || time.Since(w.reported.loggedAt) >= repeatAfter):
-		w.reported.loggedAt = time.Now()
+		w.reported.loggedAt, w.reported.loggedReason = time.Now(), s.Reason
 		w.log.Error(cause, "The job cannot run; retrying", "reason", s.Reason)
 	}
 }

@@ -100,6 +100,12 @@ func (s *Scheduler) worker(name string) *worker {
 	return s.session.byName[name]
 }
 
+func (s *Scheduler) workersOf(session *session) []*worker {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Values(session.byName))
+}
+
 // wallTime returns the time as it is stored, without a monotonic reading.
 func (s *Scheduler) wallTime() time.Time { return s.now().Round(0) }
 
@@ -169,6 +175,7 @@ func (s *Scheduler) begin(session *session) error {
 	s.session = session
 	session.group.Go(session.dispatch)
 	session.group.Go(func() { s.changes.deliver(session.ctx) })
+	session.group.Go(func() { s.patrol(session) })
 	// The random order of the map spreads the load: at a common tick, each replica begins with different jobs.
 	for _, j := range s.jobs {
 		if err := s.startWorker(j); err != nil {
@@ -180,9 +187,7 @@ func (s *Scheduler) begin(session *session) error {
 
 // end cleans up a session whose context has ended: it restores suspensions that Redis has lost, and waits for the workers.
 func (s *Scheduler) end(session *session) {
-	s.mu.Lock()
-	workers := slices.Collect(maps.Values(session.byName)) // The list is complete, because no worker starts after the context has ended.
-	s.mu.Unlock()
+	workers := s.workersOf(session) // The list is complete, because no worker starts after the context has ended.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(session.ctx), shortPause(s.cfg.LeaseDuration))
 	defer cancel()
 	restoreSuspensions(ctx, workers)

@@ -19,8 +19,9 @@ import (
 
 const hourly = aligned(time.Hour)
 
-// pings returns how often a Manager checks its one subscription in this time, however many jobs it has.
-func pings(d time.Duration) int { return int(d / (2 * time.Minute)) }
+// idleCommands returns how often a replica checks its subscription and one record in this time,
+// however many jobs it has.
+func idleCommands(d time.Duration) int { return int(d/(2*time.Minute) + d/time.Minute) }
 
 func TestTickRunsOnceWhateverTheClocksAndSendsNothingInBetween(t *testing.T) {
 	inBothModes(t, func(t *testing.T, w *world) {
@@ -30,7 +31,7 @@ func TestTickRunsOnceWhateverTheClocksAndSendsNothingInBetween(t *testing.T) {
 		before := w.servers[0].CommandCount()
 		w.sleepUntil(11*time.Hour - time.Minute)
 		w.wantRuns(time.Hour, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10)
-		if n := w.servers[0].CommandCount() - before; n > 2*pings(58*time.Minute) {
+		if n := w.servers[0].CommandCount() - before; n > 2*idleCommands(58*time.Minute) {
 			t.Errorf("%d commands between two ticks", n)
 		}
 		if got := r.metric("last_success_timestamp_seconds"); got != float64(w.midnight.Unix()+36000) {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/outage"
 	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
@@ -30,7 +31,8 @@ type session struct {
 	mu    sync.Mutex
 	queue []*worker
 	// running has the workers that are in a run, even if their job was removed.
-	running map[*worker]struct{}
+	running  map[*worker]struct{}
+	timeouts outage.Streak
 }
 
 func newSession(ctx context.Context, stop context.CancelCauseFunc, work context.Context) *session {

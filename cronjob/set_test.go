@@ -66,7 +66,7 @@ func TestSettingTheSameJobAgainSendsNothingAndKeepsThePhase(t *testing.T) {
 			setOn(t, w.job(Every(time.Hour), 0), r)
 			time.Sleep(time.Minute)
 		}
-		if n := w.servers[0].CommandCount() - before; n > pings(50*time.Minute) {
+		if n := w.servers[0].CommandCount() - before; n > idleCommands(50*time.Minute) {
 			t.Errorf("%d commands", n)
 		}
 		if err := r.scheduler.Set(Job{Name: "job"}); err == nil {

@@ -1,10 +1,12 @@
 package cronjob
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -35,6 +37,8 @@ type worker struct {
 	woken chan struct{}
 	// ended is closed after the worker's last write.
 	ended chan struct{}
+	// mayHaveLostData is set by the patrol, and cleared by the worker's next step.
+	mayHaveLostData atomic.Bool
 
 	mu       sync.Mutex
 	activity activity
@@ -105,10 +109,11 @@ const pollWithoutChannel = time.Minute
 func (w *worker) takeNews() bool {
 	news := w.notices.Take()
 	w.update(func(f *facts) { f.isPolling = news.IsUnsubscribed })
-	if news.HadGap {
+	mayHaveLostData := w.mayHaveLostData.Swap(false) || news.HadGap
+	if mayHaveLostData {
 		w.probeAt = w.s.wallTime()
 	}
-	if !news.IsReleased && !news.HadGap && (!news.IsUnsubscribed || time.Since(w.polledAt) < pollWithoutChannel) {
+	if !news.IsReleased && !mayHaveLostData && (!news.IsUnsubscribed || time.Since(w.polledAt) < pollWithoutChannel) {
 		return false
 	}
 	w.isStale, w.polledAt = true, time.Now()
@@ -133,7 +138,7 @@ func (w *worker) claim(ctx context.Context, p plan) (*candidate.Term, error) {
 	if p.mustRun && w.mustYield(ctx, p) {
 		return nil, errBusy
 	}
-	term, err := w.redis.Acquire(ctx, w.snapshot().record.Fence)
+	term, err := persist(ctx, w, w.acquire)
 	if err != nil {
 		return nil, err
 	}
@@ -152,6 +157,10 @@ func (w *worker) claim(ctx context.Context, p plan) (*candidate.Term, error) {
 	return nil, err
 }
 
+func (w *worker) acquire(ctx context.Context) (*candidate.Term, error) {
+	return w.redis.Acquire(ctx, w.snapshot().record.Fence)
+}
+
 func (w *worker) release(term *candidate.Term) {
 	w.update(func(f *facts) { f.epoch, f.isRunning = 0, false })
 	_ = term.Release(w.ctx) // A failed release is retried in the background.
@@ -159,16 +168,19 @@ func (w *worker) release(term *candidate.Term) {
 
 // read reads the record, and the requests too if they may have changed.
 func (w *worker) read(ctx context.Context) error {
-	stored, err := w.redis.Read(ctx)
-	if err != nil {
+	var controlErr error
+	var control sync.WaitGroup
+	if w.isStale { // The two reads share a round trip.
+		control.Go(func() { controlErr = w.readControl(ctx) })
+	}
+	stored, err := persist(ctx, w, w.redis.Read)
+	control.Wait()
+	if err = cmp.Or(err, controlErr); err != nil {
+		w.isStale = true // The next step must read the record again.
 		return err
 	}
-	if w.isStale {
-		if err := w.readControl(ctx); err != nil {
-			return err
-		}
-	}
 	f := w.snapshot()
+	f.readAt = time.Now()
 	skipped := f.observe(stored, f.job(), w.s.wallTime())
 	w.update(func(latest *facts) { latest.memory = f.memory })
 	w.reportMissed(errTakenForNew, skipped.missed, skipped.LastMissed)
@@ -176,7 +188,7 @@ func (w *worker) read(ctx context.Context) error {
 }
 
 func (w *worker) readControl(ctx context.Context) error {
-	switch c, err := w.redis.ReadControl(ctx); {
+	switch c, err := persist(ctx, w, w.redis.ReadControl); {
 	case err == nil:
 		w.update(func(f *facts) { f.observeControl(c) })
 	case candidate.IsNoPermission(err):
@@ -229,7 +241,7 @@ func (w *worker) publish(ctx context.Context) error {
 func (w *worker) probe(ctx context.Context, p plan) error {
 	isBusy := p.record.Outcome == runs.Running && !p.record.Unscheduled
 	if isDue := !w.probeAt.IsZero() && !w.s.now().Before(w.probeAt); isDue || isBusy && p.record.Takeovers() > 0 {
-		h, err := w.redis.Holder(ctx)
+		h, err := persist(ctx, w, w.redis.Holder)
 		if err != nil {
 			return err
 		}

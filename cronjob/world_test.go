@@ -49,6 +49,7 @@ type world struct {
 	config        redlock.Config
 	leaseDuration time.Duration
 	fenceFloor    func(context.Context, string) (uint64, error)
+	changeClient  func(*redis.Options)
 
 	mu    sync.Mutex
 	ticks []time.Duration // of the runs, since midnight
@@ -121,7 +122,7 @@ func (w *world) start(ahead time.Duration, jobs ...Job) *replica {
 	var nodes []redlock.Node
 	for _, server := range w.servers {
 		link := bubble.NewLink(server)
-		r.links, nodes = append(r.links, link), append(nodes, link.Client(w.t, func(o *redis.Options) { o.DialerRetries = 1 }))
+		r.links, nodes = append(r.links, link), append(nodes, link.Client(w.t, w.setClientOptions))
 	}
 	m, _ := redlock.NewWithConfig(w.config, nodes...)
 	onChange := func(context.Context, string) { r.changes.Add(1) }
@@ -151,6 +152,12 @@ func (w *world) start(ahead time.Duration, jobs ...Job) *replica {
 	w.t.Cleanup(r.stop)
 	synctest.Wait()
 	return r
+}
+
+func (w *world) setClientOptions(o *redis.Options) {
+	if o.DialerRetries = 1; w.changeClient != nil {
+		w.changeClient(o)
+	}
 }
 
 func (r *replica) each(do func(*bubble.Link)) {

@@ -40,6 +40,14 @@ func (s subscription) Take() hook.News {
 	return hook.News{IsReleased: n.ReleasedOnSome, HadGap: n.MayHaveMissed, IsUnsubscribed: !n.Subscribed}
 }
 
+func (s subscription) KeepDuring(send func()) {
+	for _, p := range s.m.peers {
+		inner := send
+		send = func() { p.listener.KeepDuring(inner) }
+	}
+	send()
+}
+
 func (s subscription) Close() {
 	for _, p := range s.m.peers {
 		p.listener.Remove(s.heard)

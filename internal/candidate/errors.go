@@ -56,6 +56,9 @@ func IsTimeout(err error) bool {
 	return anyNode(err, func(err error) bool { return errors.Is(err, context.DeadlineExceeded) })
 }
 
+// IsLate reports whether a request has failed for lack of a reply, so that another one may succeed.
+func IsLate(err error) bool { return IsTimeout(err) && !IsContended(err) && !IsOfFenceFloor(err) }
+
 // IsClosed reports whether the Manager or a client is closed.
 func IsClosed(err error) bool {
 	return errors.Is(err, redlock.ErrClosed) || anyNode(err, func(err error) bool { return errors.Is(err, redis.ErrClosed) })

@@ -50,6 +50,11 @@ type Leases[Lock, Witness, Holder any] struct {
 type Subscription interface {
 	// Take returns what has been heard since its last call. Call it before the lease is read.
 	Take() News
+
+	// KeepDuring calls send, which sends a periodic command. If that command replaces expired
+	// connections, no Subscription of the Manager reconnects because of it.
+	KeepDuring(send func())
+
 	Close()
 }
 

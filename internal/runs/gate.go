@@ -100,7 +100,7 @@ func (g *Gate) Enter(ctx context.Context, name string) (*Turn, error) {
 		timeout = max(timeout, firstTickTimeout)
 	}
 	for {
-		retry, err := t.try(ctx)
+		retry, err := t.try(ctx, t.tick.Add(timeout))
 		if err == nil {
 			return t, nil
 		}
@@ -116,13 +116,13 @@ func (g *Gate) Enter(ctx context.Context, name string) (*Turn, error) {
 	}
 }
 
-func (t *Turn) try(ctx context.Context) (retry bool, err error) {
+func (t *Turn) try(ctx context.Context, giveUpAt time.Time) (retry bool, err error) {
 	attempt := t.job.attempt(t.job.seen.Load())
 	attempt.AwaitDelay = true
 	if t.Term, err = t.job.candidate.Acquire(ctx, attempt); err != nil {
 		return !candidate.IsContended(err) || !t.isHolderRunning(ctx), err
 	}
-	last, err := t.job.Read(ctx)
+	last, err := t.readLastRun(ctx, giveUpAt)
 	switch t.lastRun = last.BeginAt(t.tick, t.gate.settings.Identity, t.Epoch, time.Now()); {
 	case candidate.IsNoPermission(err):
 		t.unrecorded = true // Only MinHold now keeps other processes from running this tick.
@@ -139,6 +139,17 @@ func (t *Turn) try(ctx context.Context) (retry bool, err error) {
 	}
 	_ = t.Release(ctx)
 	return true, fmt.Errorf("%w: %w", redlock.ErrNotAcquired, err)
+}
+
+// readLastRun repeats a read that times out, so that one late reply does not cost the lease.
+func (t *Turn) readLastRun(ctx context.Context, giveUpAt time.Time) (LastRun, error) {
+	for {
+		sent := time.Now()
+		last, err := t.job.Read(ctx)
+		if !candidate.IsLate(err) || !t.Held() || time.Now().After(giveUpAt) || !AwaitRetry(ctx, sent) {
+			return last, err
+		}
+	}
 }
 
 // isCoveredBy reports whether the last run counts as the run of this tick, and records that in seen. One run covers at most one local tick.

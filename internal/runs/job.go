@@ -71,3 +71,12 @@ func (j *Job) Subscribe(wake func()) hook.Subscription { return j.candidate.Subs
 func (j *Job) Write(ctx context.Context, t *candidate.Term, r LastRun) error {
 	return Write(ctx, t, j.candidate.Keys.LastRun, r)
 }
+
+// HasRecord reports whether Redis has the last run. It usually costs one plain command.
+func (j *Job) HasRecord(ctx context.Context) (bool, error) {
+	if ttl, err := j.settings.Manager.TTL(ctx, j.candidate.Keys.LastRun); err != nil || ttl > 0 {
+		return ttl > 0, err
+	}
+	r, err := j.Read(ctx) // A hook of the client that changes keys may not know PTTL.
+	return r != LastRun{}, err
+}

@@ -244,11 +244,18 @@ func Write(ctx context.Context, t *candidate.Term, key string, r LastRun) error 
 		if r.CountedAgo > 0 {
 			ttl = max(Keep-r.CountedAgo-time.Since(begin), time.Millisecond)
 		}
+		sent := time.Now()
 		err := t.Lock.Store(ctx, key, string(value), ttl)
-		if !errors.Is(err, redlock.ErrInconclusive) || candidate.IsNoPermission(err) || time.Now().After(end) || !backoff.Sleep(ctx, backoff.Jittered(retryDelay)) {
+		if !errors.Is(err, redlock.ErrInconclusive) || candidate.IsNoPermission(err) || time.Now().After(end) || !AwaitRetry(ctx, sent) {
 			return err
 		}
 	}
 }
 
 const retryDelay = 200 * time.Millisecond
+
+// AwaitRetry spaces out the retries of a request that was last sent at this time. After a timeout
+// it does not wait. It reports false if ctx ends.
+func AwaitRetry(ctx context.Context, sent time.Time) bool {
+	return ctx.Err() == nil && backoff.Sleep(ctx, backoff.Jittered(retryDelay)-time.Since(sent))
+}

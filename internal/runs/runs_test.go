@@ -140,3 +140,29 @@ func TestGateLetsOneProcessRunEachTick(t *testing.T) {
 		}
 	})
 }
+
+func TestGateKeepsItsLeaseWhileARecordIsLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := bubble.Redis(t)
+		link := bubble.NewLink(server)
+		m, err := redlock.NewSingle(link.Client(t))
+		must.Succeed(t, err)
+		defer m.Close()
+		gate, err := NewGate(Settings{Manager: m}, 0)
+		must.Succeed(t, err)
+		enter := func() uint64 {
+			turn, err := gate.Enter(t.Context(), "job")
+			must.Succeed(t, err)
+			must.Succeed(t, turn.Finish(t.Context(), nil))
+			return turn.Epoch
+		}
+		first := enter()
+		time.Sleep(time.Minute)
+		link.Delay(bubble.ToClient, 10*time.Millisecond)
+		time.AfterFunc(5*time.Millisecond, func() { link.Hold(bubble.ToServer) })
+		time.AfterFunc(700*time.Millisecond, func() { link.Release(bubble.ToServer) })
+		if second := enter(); second != first+1 {
+			t.Errorf("the run after %d has the token %d", first, second)
+		}
+	})
+}

@@ -23,7 +23,7 @@ var noReconnect = func() context.Context {
 // made at once.
 func (ls *Listener) serve(ctx context.Context) (again bool) {
 	subscribeTo, _ := ls.nextChanges()
-	before := ls.poolStats()
+	ls.pool.begin(ls.poolCounts())
 	sub := subscribe(ctx, ls.client, subscribeTo)
 	if sub == nil {
 		return false
@@ -44,7 +44,6 @@ func (ls *Listener) serve(ctx context.Context) (again bool) {
 	defer idleTimer.Stop()
 	poolTicker := time.NewTicker(poolInterval)
 	defer poolTicker.Stop()
-	var pace poolPace
 	pinged, delay := false, minRetryDelay
 	ping := func() {
 		if !pinged {
@@ -64,7 +63,7 @@ func (ls *Listener) serve(ctx context.Context) (again bool) {
 				_ = sub.Unsubscribe(noReconnect, unsubscribeFrom...)
 			}
 			idleTimer.Reset(idleTimeout)
-			if pace.wake() {
+			if ls.pool.wake() {
 				poolTicker.Reset(poolInterval)
 			}
 		case r, ok := <-messages:
@@ -89,11 +88,11 @@ func (ls *Listener) serve(ctx context.Context) (again bool) {
 		case <-ls.checkRequested:
 			ping()
 		case <-poolTicker.C:
-			now := ls.poolStats()
-			if hasSwitchedServer(before, now) {
+			hasSwitched, next := ls.pool.check(ls.poolCounts())
+			if hasSwitched {
 				return true
 			}
-			poolTicker.Reset(pace.next(now))
+			poolTicker.Reset(next)
 		case <-pingTimer.C:
 			if pinged {
 				return true

@@ -42,6 +42,7 @@ type Listener struct {
 	index   int                  // index identifies the node to a Watch.
 	timeout func() time.Duration // timeout returns how long the answer to a ping may take.
 	spawn   func(func()) bool
+	pool    poolMonitor
 
 	// Each of these channels holds a token after the event that it is named for.
 	watchesChanged chan struct{}

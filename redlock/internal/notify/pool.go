@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -8,29 +9,50 @@ import (
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
-// poolStats returns what the client knows of its connections.
-func (ls *Listener) poolStats() redis.PoolStats {
-	if c, ok := ls.client.(interface{ PoolStats() *redis.PoolStats }); ok {
-		return *c.PoolStats()
+// poolCounts is what a client knows of its connections, in both of its pools.
+type poolCounts struct{ open, closed, uses uint32 }
+
+func (ls *Listener) poolCounts() (counts poolCounts) {
+	c, ok := ls.client.(interface{ PoolStats() *redis.PoolStats })
+	if !ok {
+		return counts
 	}
-	return redis.PoolStats{}
+	stats := *c.PoolStats()
+	for _, pool := range []redis.PoolStats{stats, transport.PipelinePool(stats)} {
+		counts.open += pool.TotalConns
+		counts.closed += pool.StaleConns
+		counts.uses += pool.Hits + pool.Misses
+	}
+	return counts
 }
 
 // hasSwitchedServer reports whether a client has closed as many connections as it had before. A Sentinel client closes all of
 // them when another server becomes the primary, but keeps its subscriptions. The old primary still answers these, and
 // publishes no release.
-func hasSwitchedServer(before, now redis.PoolStats) bool {
-	had, closed := before.TotalConns, now.StaleConns-before.StaleConns
-	before, now = transport.PipelinePool(before), transport.PipelinePool(now)
-	had, closed = had+before.TotalConns, closed+now.StaleConns-before.StaleConns
-	return closed > 0 && closed >= had
+func hasSwitchedServer(before, now poolCounts) bool {
+	closed := now.closed - before.closed
+	return closed > 0 && closed >= before.open
 }
 
-// poolPace spaces out the readings of a pool while its client sends nothing, as between the ticks of a job. Otherwise a month in
-// virtual time would take millions of them.
-type poolPace struct {
+// KeepDuring calls send, which sends a periodic command. In an idle client, that command finds the
+// pool's connections expired, which must not count as a switch of the server.
+func (ls *Listener) KeepDuring(send func()) {
+	ls.pool.pause(ls.poolCounts())
+	send()
+	ls.pool.resume(ls.poolCounts())
+}
+
+// poolMonitor judges the readings of a pool during one subscription. It spaces them out while the
+// client sends nothing, as between the ticks of a job. Otherwise a month in virtual time would take
+// millions of them. It is safe for concurrent use.
+type poolMonitor struct {
+	mu       sync.Mutex
+	base     poolCounts // Closed connections count from this reading.
 	uses     uint32
 	readings int // So many readings in a row have found the same number of uses.
+
+	pauses   int        // So many calls of KeepDuring are in progress.
+	pausedAt poolCounts // The first of these calls began with this reading.
 }
 
 const (
@@ -38,20 +60,57 @@ const (
 	idlePoolInterval  = time.Minute
 )
 
-// next returns the time until the next reading.
-func (p *poolPace) next(now redis.PoolStats) time.Duration {
-	pipelines := transport.PipelinePool(now)
-	if uses := now.Hits + now.Misses + pipelines.Hits + pipelines.Misses; uses != p.uses {
-		*p = poolPace{uses: uses}
+// begin takes the reading before a subscription.
+func (p *poolMonitor) begin(now poolCounts) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.base, p.readings = now, 0
+}
+
+// check takes a reading, and returns the time until the next one.
+func (p *poolMonitor) check(now poolCounts) (hasSwitched bool, next time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.pauses > 0 {
+		return false, poolInterval
 	}
+	if now.uses != p.uses {
+		p.uses, p.readings = now.uses, 0
+	}
+	next = poolInterval
 	if p.readings++; p.readings > idleAfterReadings {
-		return idlePoolInterval
+		next = idlePoolInterval
 	}
-	return poolInterval
+	return hasSwitchedServer(p.base, now), next
 }
 
 // wake ends a time without use, and reports whether the readings were spaced out.
-func (p *poolPace) wake() (wasIdle bool) {
+func (p *poolMonitor) wake() (wasIdle bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	wasIdle, p.readings = p.readings > idleAfterReadings, 0
 	return wasIdle
+}
+
+func (p *poolMonitor) pause(now poolCounts) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.pauses++; p.pauses == 1 {
+		p.pausedAt = now
+	}
+}
+
+// resume disregards what has happened during the pause, but not a switch before it.
+func (p *poolMonitor) resume(now poolCounts) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.pauses--; p.pauses > 0 {
+		return
+	}
+	if p.pausedAt.uses == p.uses {
+		p.uses = now.uses
+	}
+	if now.closed != p.pausedAt.closed && !hasSwitchedServer(p.base, p.pausedAt) {
+		p.base = now
+	}
 }
