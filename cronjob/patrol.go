@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
-	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
 // A restart of Redis breaks the subscription, and so wakes all workers. FLUSHDB breaks nothing, and
@@ -32,7 +31,7 @@ func leastRecentlyRead(workers []*worker) (oldest *worker) {
 	var oldestAt time.Time
 	for _, w := range workers {
 		f := w.snapshot()
-		isStored := f.record != runs.LastRun{} && f.lost == nil
+		isStored := !f.record.IsEmpty() && f.lost == nil
 		if isStored && !f.isRunning && (oldest == nil || f.readAt.Before(oldestAt)) {
 			oldest, oldestAt = w, f.readAt
 		}
