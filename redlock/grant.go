@@ -22,8 +22,8 @@ type acquisition struct {
 
 	grants []grant // The index is that of the node.
 
-	// hadLeftover has the nodes that had a leftover at the key when the commands were sent.
-	hadLeftover []int
+	// holderCheck is nil unless the key had a leftover when the commands were sent.
+	holderCheck *holderCheck
 
 	mu           sync.Mutex
 	received     []answer     // received has the answers so far, but only if a majority must agree on the fencing token.
@@ -36,10 +36,8 @@ func (l *Lock) sendAcquisition(ctx context.Context, t *term, floor uint64, askTT
 	a := &acquisition{l: l, t: t, floor: floor, askTTL: askTTL}
 	a.init(m, l.timeout())
 	a.grants = make([]grant, len(m.peers))
-	for i, p := range m.peers {
-		if p.settler.hasLeftover(l.key) {
-			a.hadLeftover = append(a.hadLeftover, i)
-		}
+	a.holderCheck = l.newHolderCheck()
+	for i := range m.peers {
 		c := a.command(ctx, i, a)
 		a.prepare(c)
 		t.lease.createSent(i, c, t.from, l.opts.expiry)
@@ -58,6 +56,7 @@ func (l *Lock) sendAcquisition(ctx context.Context, t *term, floor uint64, askTT
 			}
 		})
 	}
+	a.holderCheck.send(ctx)
 	return a
 }
 

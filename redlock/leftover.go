@@ -28,55 +28,91 @@ func (m *Manager) recordLeftover(l *lease) {
 	}
 }
 
-// checkRefusals counts the refusals that a leftover may have caused as failures, unless a read shows
-// that somebody else holds the lease.
+// holderCheck reads who holds a key that has leftovers. The read is sent with the attempt, so that
+// it costs no time.
+type holderCheck struct {
+	l *Lock
+	// leftovers has a list for each node. It is from before the read, because a leftover may be
+	// settled while the reply is on its way.
+	leftovers map[int][]*lease
+	read      *phase
+}
+
+// newHolderCheck returns nil if the key has no leftovers.
+func (l *Lock) newHolderCheck() (check *holderCheck) {
+	for i, p := range l.m.peers {
+		leftovers := p.settler.leftoversAt(l.key)
+		if len(leftovers) == 0 {
+			continue
+		}
+		if check == nil {
+			check = &holderCheck{l: l, leftovers: make(map[int][]*lease)}
+		}
+		check.leftovers[i] = leftovers
+	}
+	return check
+}
+
+// send does nothing if h is nil, or if the read has been sent.
+func (h *holderCheck) send(ctx context.Context) {
+	if h != nil && h.read == nil {
+		h.read = h.l.m.broadcast(ctx, prepareRead(h.l.key))
+	}
+}
+
+// checkRefusals counts the refusals that a leftover may have caused as failures, unless somebody
+// else holds the lease.
 func (a *acquisition) checkRefusals(ctx context.Context, v *votes) {
+	check := a.holderCheck
+	if check == nil { // Another call for this key may have failed meanwhile.
+		check = a.l.newHolderCheck()
+	}
+	if check == nil || v.Verdict() != quorum.Refused {
+		return
+	}
 	var doubtful []int
-	for i, p := range a.m.peers {
-		isByKey := v.Nodes[i].Denied && a.grants[i].delayed == ""
-		if isByKey && (slices.Contains(a.hadLeftover, i) || p.settler.hasLeftover(a.l.key)) {
+	for i := range check.leftovers {
+		if v.Nodes[i].Denied && a.grants[i].delayed == "" {
 			doubtful = append(doubtful, i)
 		}
 	}
-	if len(doubtful) == 0 || v.Verdict() != quorum.Refused {
+	if len(doubtful) == 0 {
 		return
 	}
-	if why := a.l.confirmHolder(ctx, doubtful); why != nil {
+	check.send(ctx)
+	if why := check.confirmHolder(ctx); why != nil {
 		for _, i := range doubtful {
 			v.failRefusal(i, why)
 		}
 	}
 }
 
-// confirmHolder reads the lease, and returns an error unless it belongs to somebody else. It also
-// releases the leftovers that it finds on these nodes, without waiting for the answers.
-func (l *Lock) confirmHolder(ctx context.Context, nodes []int) error {
-	// The tokens are collected first, because a leftover may be settled while the read is answered.
-	own := make(map[string]*lease)
-	for _, i := range nodes {
-		maps.Copy(own, l.m.peers[i].settler.pendingAt(l.key))
-	}
-	ctx, cancel := context.WithTimeout(ctx, l.timeout())
-	defer cancel()
-	s, err := l.m.read(ctx, l.key, nil, prepareRead(l.key))
+// confirmHolder returns an error unless the lease belongs to somebody else.
+func (h *holderCheck) confirmHolder(ctx context.Context) error {
+	s, err := h.read.collectReadings(ctx, h.l.timeout(), h.l.key, nil)
 	if err != nil {
 		return fmt.Errorf("it may have the key of an earlier attempt of this process: %w", err)
 	}
-	hasFoundOwn := false
-	for token := range s.readings {
-		if leftover := own[token]; leftover != nil {
-			hasFoundOwn = true
-			for _, i := range nodes {
-				l.m.peers[i].settler.release(leftover, make(chan bool, 1))
-			}
-		}
-	}
-	isHeldByOther := s.verdict() == quorum.Granted && own[s.leadingToken] == nil
-	mayBeReserved := l.exchange != nil && !hasFoundOwn // A candidate is also refused a free lease.
+	own := h.releaseFound(s)
+	isHeldByOther := s.verdict() == quorum.Granted && !slices.Contains(own, s.leadingToken)
+	mayBeReserved := h.l.exchange != nil && len(own) == 0 // A candidate is also refused a free lease.
 	if isHeldByOther || mayBeReserved {
 		return nil
 	}
 	return errOwnLeftover
+}
+
+// releaseFound releases the leftovers that s shows, and returns their tokens. It does not wait.
+func (h *holderCheck) releaseFound(s *readingTally) (tokens []string) {
+	for i, leftovers := range h.leftovers {
+		for _, leftover := range leftovers {
+			if len(s.readings[leftover.token]) > 0 {
+				h.l.m.peers[i].settler.release(leftover, make(chan bool, 1))
+				tokens = append(tokens, leftover.token)
+			}
+		}
+	}
+	return tokens
 }
 
 // isRefusedByLeftover reports whether an attempt has failed although the lease is free by now.

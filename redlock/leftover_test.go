@@ -110,3 +110,32 @@ func TestAnotherHolderIsContentionAlsoAfterAFailedCall(t *testing.T) {
 		}
 	})
 }
+
+func TestRefusalAfterALostCommandTakesOneRoundTrip(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, w world) {
+		const roundTrip = 60 * time.Millisecond
+		p := w.instance(t, redlock.Config{Attempts: 1})
+		p.warmUp(t)
+		must.Succeed(t, w.instance(t, redlock.Config{}).NewLock("k").TryLock(t.Context()))
+		refusalTime := func() time.Duration {
+			p.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, roundTrip) })
+			begin := time.Now()
+			if err := p.NewLock("k").TryLock(t.Context()); !isContended(err) {
+				t.Errorf("the error is %v", err)
+			}
+			return time.Since(begin)
+		}
+		refusalTime() // The first refusal checks the type of the key.
+		before := refusalTime()
+		p.each((*bubble.Link).Silence)
+		wantIs(t, p.NewLock("k").TryLock(t.Context()), redlock.ErrNotAcquired)
+		p.each((*bubble.Link).Mend)
+		for range 5 { // The Manager connects again.
+			time.Sleep(time.Second)
+			_ = p.NewLock("k").TryLock(t.Context())
+		}
+		if after := refusalTime(); after > before+roundTrip/2 {
+			t.Errorf("a refusal takes %v, and took %v before", after, before)
+		}
+	})
+}

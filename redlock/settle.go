@@ -1,6 +1,7 @@
 package redlock
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -20,8 +21,8 @@ type settler struct {
 
 	mu        sync.Mutex
 	pending   map[*lease]*pendingRelease
-	leftovers map[string]int // So many of the pending leases with each key are leftovers.
-	running   bool           // The goroutine is running.
+	leftovers map[string][]*lease // Each key has those of its pending leases that are leftovers.
+	running   bool                // The goroutine is running.
 }
 
 // maxPendingReleases bounds the memory that a node which does not answer can hold.
@@ -60,14 +61,14 @@ func (s *settler) addLeftover(l *lease) {
 	s.addLocked(l)
 	if d := s.pending[l]; d != nil && !d.isLeftover {
 		d.isLeftover = true
-		s.leftovers[l.lock.key]++
+		s.leftovers[l.lock.key] = append(s.leftovers[l.lock.key], l)
 	}
 }
 
 // addLocked leaves the key to expire if too many leases are pending, or if the Manager is closed.
 func (s *settler) addLocked(l *lease) {
 	if s.pending == nil {
-		s.pending, s.leftovers = make(map[*lease]*pendingRelease), make(map[string]int)
+		s.pending, s.leftovers = make(map[*lease]*pendingRelease), make(map[string][]*lease)
 	}
 	if _, known := s.pending[l]; known || len(s.pending) >= maxPendingReleases {
 		return
@@ -79,30 +80,20 @@ func (s *settler) addLocked(l *lease) {
 
 func (s *settler) removeLocked(l *lease) {
 	if d, key := s.pending[l], l.lock.key; d != nil && d.isLeftover {
-		if s.leftovers[key]--; s.leftovers[key] == 0 {
+		others := slices.Clone(s.leftovers[key]) // Callers of leftoversAt may still read the list.
+		s.leftovers[key] = slices.DeleteFunc(others, func(other *lease) bool { return other == l })
+		if len(s.leftovers[key]) == 0 {
 			delete(s.leftovers, key)
 		}
 	}
 	delete(s.pending, l)
 }
 
-func (s *settler) hasLeftover(key string) bool {
+// leftoversAt returns the present leftovers with this key. The caller must not change the list.
+func (s *settler) leftoversAt(key string) []*lease {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.leftovers[key] > 0
-}
-
-// pendingAt returns the pending leases with this key, by their tokens.
-func (s *settler) pendingAt(key string) map[string]*lease {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	byToken := make(map[string]*lease)
-	for l := range s.pending {
-		if l.lock.key == key {
-			byToken[l.token] = l
-		}
-	}
-	return byToken
+	return s.leftovers[key]
 }
 
 func (s *settler) run() {
