@@ -1,12 +1,14 @@
 package resourcelock_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"k8s.io/client-go/tools/leaderelection"
+	rl "k8s.io/client-go/tools/leaderelection/resourcelock"
 
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
@@ -127,5 +129,26 @@ func TestHolderDoesNotWaitLongForARead(t *testing.T) {
 			t.Errorf("Get returns %+v after %v", r, time.Since(begin))
 		}
 		links.Mend()
+	})
+}
+
+// A MultiLock releases its Kubernetes Lease only after a successful Get, while the work may still run.
+func TestGetReportsARefusedConnectionOnceTheElectorHasGivenUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, links := redisnodes.Start(t, 1).Remote(t)
+		lock := newCandidate(t, m, "a").lock
+		record := rl.LeaderElectionRecord{HolderIdentity: "a", LeaseDurationSeconds: 15}
+		must.Succeed(t, lock.Create(t.Context(), record))
+		links.Each((*bubble.Link).Cut)
+		renewal, cancel := context.WithTimeout(t.Context(), renewDeadline)
+		defer cancel()
+		for _, isLast := range []bool{false, true} {
+			if lock.Update(renewal, record) == nil {
+				t.Fatal("the lease is renewed")
+			}
+			if _, _, err := lock.Get(t.Context()); (err != nil) != isLast {
+				t.Errorf("Get returns %v after the last renewal: %v", err, isLast)
+			}
+		}
 	})
 }

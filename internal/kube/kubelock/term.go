@@ -105,11 +105,11 @@ func (l *Lock) recordDeadline(ctx context.Context, t *term) time.Duration {
 	return t.renewDeadline
 }
 
-// isAtRisk reports whether the last renewal of t has failed, so that the elector may soon give up.
+// isAtRisk reports whether the last renewal of t has failed, and the elector still tries.
 func (l *Lock) isAtRisk(t *term) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return !t.givesUpAt.IsZero()
+	return time.Now().Before(t.givesUpAt)
 }
 
 func (l *Lock) hasLedIn(t *term) bool {
