@@ -62,6 +62,7 @@
 // # Cost
 //
 // Between runs, a job has no goroutine and no connection of its own, and normally sends only one read, shortly before its tick. All jobs of
-// a Manager share one subscription, which the Manager checks with a PING every two minutes. Redis keeps each job's history, unless the
-// Manager has NoHistory.
+// a Manager share one subscription, which the Manager checks with a PING every two minutes. A Scheduler also sends
+// one command a minute, however many jobs it has, to notice that Redis was emptied. Redis keeps each
+// job's history, unless the Manager has NoHistory.
 package cronjob

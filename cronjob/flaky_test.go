@@ -3,6 +3,7 @@ package cronjob
 import (
 	"context"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -53,5 +54,29 @@ func TestFaultThatComesAndGoesIsLoggedOnceAMinute(t *testing.T) {
 		if n := strings.Count(w.log.String(), "The job cannot run"); n != 2 {
 			t.Errorf("%d lines in two minutes:\n%s", n, &w.log)
 		}
+	})
+}
+
+// In a Cluster, the jobs on a frozen primary look like this.
+func TestJobsWithoutRepliesDoNotHoldUpTheOthers(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		r := w.start(0, w.job(hourly, 0))
+		var calls sync.WaitGroup
+		var persisting atomic.Int64
+		for range maxSteps {
+			calls.Go(func() {
+				persisting.Add(1)
+				defer persisting.Add(-1)
+				_, _ = persist(t.Context(), r.scheduler.worker("job"), func(context.Context) (bool, error) {
+					time.Sleep(500 * time.Millisecond)
+					return false, context.DeadlineExceeded
+				})
+			})
+		}
+		time.Sleep(time.Second)
+		if n := persisting.Load(); n == 0 || n > maxSteps/4 {
+			t.Errorf("%d of %d steps still wait", n, maxSteps)
+		}
+		calls.Wait()
 	})
 }

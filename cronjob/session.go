@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ndyakov/go-redlock/internal/outage"
 	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
@@ -27,18 +26,20 @@ type session struct {
 	// byName is guarded by Scheduler.mu.
 	byName map[string]*worker
 	queued chan struct{}
+	// persisting has a token for each request that is being repeated.
+	persisting chan struct{}
 
 	mu    sync.Mutex
 	queue []*worker
 	// running has the workers that are in a run, even if their job was removed.
-	running  map[*worker]struct{}
-	timeouts outage.Streak
+	running map[*worker]struct{}
 }
 
 func newSession(ctx context.Context, stop context.CancelCauseFunc, work context.Context) *session {
 	return &session{
 		ctx: ctx, stop: stop, work: work,
 		byName: make(map[string]*worker), queued: make(chan struct{}, 1), running: make(map[*worker]struct{}),
+		persisting: make(chan struct{}, maxPersisting),
 	}
 }
 
