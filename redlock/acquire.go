@@ -91,7 +91,10 @@ func (l *Lock) attempt(ctx context.Context, askTTL bool, last error) error {
 		return err
 	}
 	end := time.Now().Add(l.m.cfg.OperationTimeout)
-	for repeats := 0; isRefusedByLeftover(err) && repeats < maxCollisions && time.Now().Before(end); repeats++ {
+	for repeats := backoff.Collisions(0); isRefusedByLeftover(err) && repeats < maxCollisions && time.Now().Before(end); {
+		if stop := l.m.sleep(ctx, repeats.Next(0, l.m.cfg.RetryDelay)); stop != nil {
+			return interruptedError(l.key, stop, err)
+		}
 		err = l.acquireOnce(ctx, askTTL, err)
 	}
 	return err

@@ -49,14 +49,9 @@ func (m *Manager) read(ctx context.Context, key string, x *exchange, prepare fun
 	if err := m.checkReady(ctx); err != nil {
 		return nil, failed("read", key, err)
 	}
+	s := &readingTally{votes: newVotes(len(m.peers)), readings: make(map[string][]reading)}
 	ph := m.broadcast(ctx, prepare)
-	return ph.collectReadings(ctx, ph.timeout, key, x)
-}
-
-// collectReadings is the second half of Manager.read.
-func (ph *phase) collectReadings(ctx context.Context, within time.Duration, key string, x *exchange) (*readingTally, error) {
-	s := &readingTally{votes: newVotes(len(ph.commands)), readings: make(map[string][]reading)}
-	err := ph.collect(ctx, within, func(a answer) bool {
+	err := ph.collect(ctx, ph.timeout, func(a answer) bool {
 		report, _ := wire.ParseReport(a.value)
 		if a.value = report.Result; report.Unconfirmed { // The caller must read again soon, to begin the lock delay.
 			a.err = ph.commands[a.node].Unconfirmed()

@@ -1,12 +1,13 @@
 package redlock
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/ndyakov/go-redlock/internal/wire"
 	"github.com/ndyakov/go-redlock/redlock/internal/quorum"
 )
 
@@ -16,7 +17,7 @@ import (
 // two apart. Without a leftover, that costs no command.
 
 // errOwnLeftover explains why a node that has refused the lease counts as failed.
-var errOwnLeftover = errors.New("nobody has the lease, but an earlier attempt of this process had left its key there")
+var errOwnLeftover = errors.New("it refused the lease because of a key that is gone, or that an earlier attempt of this process has left")
 
 // recordLeftover is called before l is undone.
 func (m *Manager) recordLeftover(l *lease) {
@@ -28,12 +29,12 @@ func (m *Manager) recordLeftover(l *lease) {
 	}
 }
 
-// holderCheck reads who holds a key that has leftovers. The read is sent with the attempt, so that
-// it costs no time.
+// holderCheck reads a key on the nodes where it has leftovers. The read is sent with the attempt,
+// so that it costs no time.
 type holderCheck struct {
 	l *Lock
-	// leftovers has a list for each node. It is from before the read, because a leftover may be
-	// settled while the reply is on its way.
+	// leftovers has a list for each of those nodes. It is from before the read, because a leftover
+	// may be settled while the reply is on its way.
 	leftovers map[int][]*lease
 	read      *phase
 }
@@ -55,13 +56,20 @@ func (l *Lock) newHolderCheck() (check *holderCheck) {
 
 // send does nothing if h is nil, or if the read has been sent.
 func (h *holderCheck) send(ctx context.Context) {
-	if h != nil && h.read == nil {
-		h.read = h.l.m.broadcast(ctx, prepareRead(h.l.key))
+	if h == nil || h.read != nil {
+		return
+	}
+	h.read = new(phase)
+	h.read.init(h.l.m, h.l.timeout())
+	for i := range h.leftovers {
+		p, c := h.l.m.peers[i], h.read.command(ctx, i, h.read)
+		prepareRead(h.l.key)(p, c)
+		p.Submit(c)
 	}
 }
 
-// checkRefusals counts the refusals that a leftover may have caused as failures, unless somebody
-// else holds the lease.
+// checkRefusals counts a refusal that a leftover may have caused as a failure, unless the node has
+// somebody else's key.
 func (a *acquisition) checkRefusals(ctx context.Context, v *votes) {
 	check := a.holderCheck
 	if check == nil { // Another call for this key may have failed meanwhile.
@@ -70,52 +78,51 @@ func (a *acquisition) checkRefusals(ctx context.Context, v *votes) {
 	if check == nil || v.Verdict() != quorum.Refused {
 		return
 	}
-	var doubtful []int
+	doubtful := make(map[int]bool)
 	for i := range check.leftovers {
 		if v.Nodes[i].Denied && a.grants[i].delayed == "" {
-			doubtful = append(doubtful, i)
+			doubtful[i] = true
 		}
 	}
 	if len(doubtful) == 0 {
 		return
 	}
 	check.send(ctx)
-	if why := check.confirmHolder(ctx); why != nil {
-		for _, i := range doubtful {
-			v.failRefusal(i, why)
-		}
-	}
-}
-
-// confirmHolder returns an error unless the lease belongs to somebody else.
-func (h *holderCheck) confirmHolder(ctx context.Context) error {
-	s, err := h.read.collectReadings(ctx, h.l.timeout(), h.l.key, nil)
-	if err != nil {
-		return fmt.Errorf("it may have the key of an earlier attempt of this process: %w", err)
-	}
-	own := h.releaseFound(s)
-	isHeldByOther := s.verdict() == quorum.Granted && !slices.Contains(own, s.leadingToken)
-	mayBeReserved := h.l.exchange != nil && len(own) == 0 // A candidate is also refused a free lease.
-	if isHeldByOther || mayBeReserved {
-		return nil
-	}
-	return errOwnLeftover
-}
-
-// releaseFound releases the leftovers that s shows, and returns their tokens. It does not wait.
-func (h *holderCheck) releaseFound(s *readingTally) (tokens []string) {
-	for i, leftovers := range h.leftovers {
-		for _, leftover := range leftovers {
-			if len(s.readings[leftover.token]) > 0 {
-				h.l.m.peers[i].settler.release(leftover, make(chan bool, 1))
-				tokens = append(tokens, leftover.token)
+	stop := check.read.collect(ctx, check.read.timeout, func(reply answer) bool {
+		if doubtful[reply.node] {
+			delete(doubtful, reply.node)
+			if why := check.judge(reply); why != nil {
+				v.failRefusal(reply.node, why)
 			}
 		}
+		return len(doubtful) == 0
+	})
+	for i := range doubtful {
+		v.failRefusal(i, cmp.Or(stop, check.read.unanswered(i)))
 	}
-	return tokens
 }
 
-// isRefusedByLeftover reports whether an attempt has failed although the lease is free by now.
+// judge returns an error unless the node has somebody else's key. It releases a leftover that it
+// finds there, and does not wait for that.
+func (h *holderCheck) judge(reply answer) error {
+	r, err := parseReading(reply)
+	if err != nil {
+		return err
+	}
+	if r.ttl == 0 && h.l.exchange == nil { // Only a candidate can be refused a free lease.
+		return errOwnLeftover
+	}
+	token := wire.Decode(r.value).Token
+	for _, leftover := range h.leftovers[reply.node] {
+		if leftover.token == token {
+			h.l.m.peers[reply.node].settler.release(leftover, make(chan bool, 1))
+			return errOwnLeftover
+		}
+	}
+	return nil
+}
+
+// isRefusedByLeftover reports whether a node has refused an attempt that it may grant by now.
 func isRefusedByLeftover(err error) bool {
 	q, ok := err.(*QuorumError)
 	return ok && slices.Contains(slices.Collect(maps.Values(q.NodeErrors)), errOwnLeftover)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -134,8 +135,41 @@ func TestRefusalAfterALostCommandTakesOneRoundTrip(t *testing.T) {
 			time.Sleep(time.Second)
 			_ = p.NewLock("k").TryLock(t.Context())
 		}
-		if after := refusalTime(); after > before+roundTrip/2 {
+		// One of the calls may need a second connection.
+		if after := min(refusalTime(), refusalTime()); after > before+roundTrip/2 {
 			t.Errorf("a refusal takes %v, and took %v before", after, before)
+		}
+	})
+}
+
+// Each of three processes is near to another node, so their attempts split the vote.
+func TestSplitVoteAfterAFaultIsResolvedAsAnyOther(t *testing.T) {
+	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
+		var processes []*instance
+		for near := range w {
+			p := w.instance(t, redlock.Config{Attempts: 1})
+			p.warmUp(t)
+			p.each((*bubble.Link).Silence)
+			wantIs(t, p.NewLock("k").TryLock(t.Context()), redlock.ErrNotAcquired)
+			p.each(func(l *bubble.Link) { l.Mend(); l.Delay(bubble.Both, time.Millisecond) })
+			p.links[near].Delay(bubble.Both, 0)
+			processes = append(processes, p)
+		}
+		for range 5 {
+			time.Sleep(2 * time.Second)
+			var calls sync.WaitGroup
+			for _, p := range processes {
+				calls.Go(func() {
+					l := p.NewLock("k")
+					if err := l.TryLock(t.Context()); err == nil {
+						time.Sleep(time.Second)
+						mustRelease(t, l)
+					} else if quorumError(t, err).NodeErrors != nil {
+						t.Errorf("the error is %v", err)
+					}
+				})
+			}
+			calls.Wait()
 		}
 	})
 }
