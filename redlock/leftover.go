@@ -39,8 +39,12 @@ type holderCheck struct {
 	read      *phase
 }
 
-// newHolderCheck returns nil if the key has no leftovers.
+// newHolderCheck returns nil if the key has no leftovers. It also does so for a term that another
+// store has decided, whose start must not wait for further attempts.
 func (l *Lock) newHolderCheck() (check *holderCheck) {
+	if l.exchange.request().IsSecondary {
+		return nil
+	}
 	for i, p := range l.m.peers {
 		leftovers := p.settler.leftoversAt(l.key)
 		if len(leftovers) == 0 {
