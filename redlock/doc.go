@@ -1,5 +1,9 @@
 // Package redlock implements distributed locks as leases on one Redis, or on a majority of independent servers (Redlock).
 //
+// Most programs need only [NewSingle] or [NewRedlock], and [Manager.Do] with [WithMaxWait] and
+// [WithQuorumFencing]. To hold a lease across functions, add [Manager.NewLock], [WithAutoRenew],
+// [Lock.TryLock], [Lock.Context] and [Lock.Unlock].
+//
 // A lease is a key with a TTL and a random token as its value. The client that creates the key holds the lease until it is released or
 // expires:
 //

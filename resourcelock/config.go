@@ -111,7 +111,7 @@ type Config struct {
 
 	// FastHandover makes a follower's Get wait for a leader change if the follower has already seen the current leader. An unmodified
 	// LeaderElector then takes over within milliseconds instead of at its next RetryPeriod. After a leader change, the elector sleeps for
-	// one RetryPeriod before it waits in Get again; package election has no such gap. Get waits only if its context has the same Done
+	// 1 to 2.2 RetryPeriods before it waits in Get again; package election has no such gap. Get waits only if its context has the same Done
 	// channel as in the previous call, which an elector ensures. Do not set it for a lock inside a MultiLock. Defaults to off: followers
 	// then poll, and a handover takes up to 2.2 RetryPeriods.
 	FastHandover bool

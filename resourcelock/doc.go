@@ -18,8 +18,10 @@
 //	leaderelection.RunOrDie(ctx, leaderelection.LeaderElectionConfig{Lock: lock, ...})
 //
 // The context is cancelled as soon as the lease is lost, before another candidate can lead. In OnStartedLeading, election.EpochFrom returns
-// the epoch, which increases with every term. On Redlock, epochs require [Config.QuorumFencing]. Package apiwait handles
-// [API server outages].
+// the epoch, which increases with every term. On Redlock, epochs require [Config.QuorumFencing].
+//
+// A controller needs apiwait and its check, as above. Without them, a leader that loses only the API
+// server keeps its lease in Redis, and never hands over. See [API server outages].
 //
 // # When the next leader may start
 //
