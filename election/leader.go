@@ -37,7 +37,7 @@ func (e *Elector) ReadLeader(ctx context.Context) (Leader, error) {
 }
 
 // NoteTerm tells a candidate about an unobserved term whose epoch is atMost or lower, so that the candidate notices if Redis loses that
-// term: see redlock.Witness.NoteLease.
+// term.
 func (e *Elector) NoteTerm(atMost uint64) { e.candidate.RecordTerm(atMost) }
 
 func leaderOf(h candidate.Holder) Leader {

@@ -264,7 +264,7 @@ func isFinal(err error) bool {
 // refuses does not tell whether the lease there is that of the holder or of a contender.
 func (l *Lock) collided(ctx context.Context, err error) bool {
 	var q *QuorumError
-	if l.m.Mode() == ModeSingle || !errors.As(err, &q) || q.delay > 0 || !q.Contended() && (!q.Split() || q.hasSilentNode()) {
+	if l.m.Mode() == ModeSingle || !errors.As(err, &q) || q.delay > 0 || !q.Contended() && (!q.isSplit() || q.hasSilentNode()) {
 		return false
 	}
 	_, held, _ := l.m.Holder(ctx, l.key)

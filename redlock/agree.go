@@ -45,10 +45,10 @@ func (l *Lock) agree(ctx context.Context, a *acquisition) (*votes, error) {
 		l.prepareAgree(c, t)
 		m.peers[ans.node].Submit(c)
 	}
-	a.mu.Lock()
+	a.receivedMu.Lock()
 	a.onLateAnswer = ask
 	received := a.received
-	a.mu.Unlock()
+	a.receivedMu.Unlock()
 	for _, ans := range received {
 		ask(ans)
 	}

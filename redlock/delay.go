@@ -138,8 +138,8 @@ func (l *Lock) endDelays(ctx context.Context, t *term, u *undoPhase) {
 // delaysToEnd returns the nonces of the delays, by node. If only a minority is delayed, the next term may have begun, and a node
 // that did not have this lease may wait for that one.
 func (u *undoPhase) delaysToEnd() map[int]string {
-	u.mu.Lock()
-	defer u.mu.Unlock()
+	u.nodesMu.Lock()
+	defer u.nodesMu.Unlock()
 	nonces, others := make(map[int]string), 0
 	for i, n := range u.nodes {
 		if n.nonce != "" {

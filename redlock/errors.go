@@ -75,7 +75,7 @@ func (e *QuorumError) Contended() bool {
 // the work, and whose callers test for contention.
 //
 // Deprecated: It exists for the cron modules. Return an error of your own, or wrap ErrNotAcquired.
-func (l *Lock) Refusal() error { return l.contention() }
+func (l *Lock) Refusal() error { return l.refusal() }
 
 // contention returns the error of an attempt that every node has refused.
 func (l *Lock) contention() *QuorumError {
@@ -87,7 +87,9 @@ func (l *Lock) contention() *QuorumError {
 // holds it, contenders have collided, and another attempt may succeed soon.
 //
 // Deprecated: It exists for elections. TryLock and Lock retry automatically after a collision; use Contended.
-func (e *QuorumError) Split() bool {
+func (e *QuorumError) Split() bool { return e.isSplit() }
+
+func (e *QuorumError) isSplit() bool {
 	return e.Operation == "acquire" && e.refused > 0 && len(e.NodeErrors) < e.Required
 }
 

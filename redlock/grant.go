@@ -25,7 +25,7 @@ type acquisition struct {
 	// holderCheck is nil unless the key had a leftover when the commands were sent.
 	holderCheck *holderCheck
 
-	mu           sync.Mutex
+	receivedMu   sync.Mutex   // receivedMu guards the fields below.
 	received     []answer     // received has the answers so far, but only if a majority must agree on the fencing token.
 	onLateAnswer func(answer) // onLateAnswer gets the answers that come after agree has begun its round. It is nil before.
 }
@@ -120,10 +120,10 @@ func (a *acquisition) recordGrant(node int, g grant, err error) {
 	a.grants[node] = g
 	ans := answer{node: node, err: err}
 	if a.l.byAgreement() {
-		a.mu.Lock()
+		a.receivedMu.Lock()
 		a.received = append(a.received, ans)
 		agree := a.onLateAnswer
-		a.mu.Unlock()
+		a.receivedMu.Unlock()
 		if agree != nil {
 			agree(ans)
 		}

@@ -45,7 +45,9 @@ type Term struct {
 // SetEndReason sets the reason that the history records for the next Unlock: EndSteppedDown or EndUnhealthy. Anything else is EndReleased.
 //
 // Deprecated: It exists for elections, which set the reason themselves. Use package election.
-func (l *Lock) SetEndReason(reason EndReason) {
+func (l *Lock) SetEndReason(reason EndReason) { l.setEndReason(reason) }
+
+func (l *Lock) setEndReason(reason EndReason) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.latestTerm().reason = reason

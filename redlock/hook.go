@@ -2,6 +2,7 @@ package redlock
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -13,30 +14,62 @@ import (
 
 func init() {
 	hook.Register(hook.Leases[*Lock, *Witness, Holder]{
-		Acquire: func(ctx context.Context, l *Lock, try func(context.Context) error, r wire.Request) (wire.Result, error) {
-			l.exchange = l.m.newExchange(r)
-			err := try(ctx)
-			return l.exchange.result(), err
-		},
-		Read: func(ctx context.Context, w *Witness, ttl time.Duration, r wire.Request) (Holder, bool, wire.Result, error) {
-			x := w.m.newExchange(r)
-			h, held, err := w.holder(ctx, ttl, x)
-			return h, held, x.result(), err
-		},
-		Release:    func(ctx context.Context, l *Lock, e wire.Ending) error { return l.unlock(ctx, &e, allNodes) },
-		GiveNotice: func(ctx context.Context, l *Lock, e wire.Ending) { l.giveNotice(ctx, e) },
-		ReleaseFor: func(ctx context.Context, w *Witness, ttl time.Duration, r wire.Request, dead Holder) error {
-			return w.releaseFor(ctx, ttl, r, dead)
-		},
-		Locate:          func(l *Lock) (wire.Place, error) { return l.exchange.locate() },
-		Floor:           func(w *Witness) uint64 { return max(soundOrZero(w.memory.Highest()), w.m.clockFloor()) },
-		Subscribe:       func(w *Witness, wake func()) hook.Subscription { return w.m.subscribe(w.key, wake) },
-		WarnThroughSlog: func(w *Witness) { w.warnsThroughSlog = true },
+		Acquire:         acquireWithRequest,
+		Read:            readWithRequest,
+		Release:         releaseTerm,
+		GiveNotice:      (*Lock).giveNotice,
+		ReleaseFor:      (*Witness).releaseFor,
+		Locate:          (*Lock).locateCopy,
+		Floor:           (*Witness).floor,
+		RecordLease:     (*Witness).recordLease,
+		Subscribe:       (*Witness).subscribe,
+		WarnThroughSlog: (*Witness).warnThroughSlog,
+		TimeRenewals:    (*Lock).timeRenewals,
+		Refusal:         (*Lock).refusal,
+		IsSplit:         isSplit,
+		RefusesUser:     refusesUser,
 		WithAdvice:      transport.WithAdvice,
-		RefusesUser: func(err error) bool {
-			return transport.IsUnauthenticated(err) || transport.IsForbidden(err)
-		},
 	})
+}
+
+func acquireWithRequest(ctx context.Context, l *Lock, try func(context.Context) error, r wire.Request) (wire.Result, error) {
+	l.exchange = l.m.newExchange(r)
+	err := try(ctx)
+	return l.exchange.result(), err
+}
+
+func readWithRequest(ctx context.Context, w *Witness, ttl time.Duration, r wire.Request) (Holder, bool, wire.Result, error) {
+	x := w.m.newExchange(r)
+	h, held, err := w.holder(ctx, ttl, x)
+	return h, held, x.result(), err
+}
+
+func releaseTerm(ctx context.Context, l *Lock, reason string, e wire.Ending) error {
+	l.setEndReason(EndReason(reason))
+	return l.unlock(ctx, &e, allNodes)
+}
+
+func (l *Lock) locateCopy() (wire.Place, error) { return l.exchange.locate() }
+
+func (l *Lock) timeRenewals(observe func(time.Duration)) { withRenewalTimer(observe)(&l.opts) }
+
+func (l *Lock) refusal() error { return l.contention() }
+
+func (w *Witness) floor() uint64 { return max(soundOrZero(w.memory.Highest()), w.m.clockFloor()) }
+
+func (w *Witness) recordLease(atMost uint64) { w.memory.RecordLease(atMost) }
+
+func (w *Witness) subscribe(wake func()) hook.Subscription { return w.m.subscribe(w.key, wake) }
+
+func (w *Witness) warnThroughSlog() { w.warnsThroughSlog = true }
+
+func isSplit(err error) bool {
+	var q *QuorumError
+	return errors.As(err, &q) && q.isSplit()
+}
+
+func refusesUser(err error) bool {
+	return transport.IsUnauthenticated(err) || transport.IsForbidden(err)
 }
 
 // exchange is the Request of a candidate, with the answers so far. A nil *exchange stands for none. It is safe for concurrent use.

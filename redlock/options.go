@@ -71,7 +71,9 @@ func WithRenewDeadline(d time.Duration) LockOption {
 // is meant for a histogram: observe must return immediately, and must not call the Lock.
 //
 // Deprecated: It exists for election metrics. Use Config.Observer, which has no such limits.
-func WithRenewalTimer(observe func(time.Duration)) LockOption {
+func WithRenewalTimer(observe func(time.Duration)) LockOption { return withRenewalTimer(observe) }
+
+func withRenewalTimer(observe func(time.Duration)) LockOption {
 	return func(o *lockOptions) { o.onRenewal = observe }
 }
 

@@ -38,7 +38,7 @@ type term struct {
 
 	metadata replacedMetadata
 	request  signal    // Somebody has asked for the release.
-	reason   EndReason // Lock.SetEndReason sets reason.
+	reason   EndReason // Lock.setEndReason sets reason.
 }
 
 type state int

@@ -40,8 +40,8 @@ func (m *Manager) release(ctx context.Context, l *lease, timeout time.Duration, 
 			u.finishNode(i, false, nil)
 		}
 	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
+	u.nodesMu.Lock()
+	defer u.nodesMu.Unlock()
 	if u.unfinished > 0 {
 		m.schedule.Set(&u.timeoutEntry, u.start.Add(u.timeout), 0)
 	}
@@ -54,7 +54,7 @@ type undoPhase struct {
 	l            *lease
 	timeoutEntry schedule.Entry // When timeoutEntry is due, the nodes that have not answered are left to their settlers.
 
-	mu         sync.Mutex
+	nodesMu    sync.Mutex // nodesMu guards the fields below.
 	nodes      []releaseOnNode
 	unfinished int
 }
@@ -85,9 +85,9 @@ const (
 
 // prepare returns the command that releases the lease on node i.
 func (u *undoPhase) prepare(ctx context.Context, i int) *transport.Command {
-	u.mu.Lock()
+	u.nodesMu.Lock()
 	u.nodes[i].create = u.l.createState(i)
-	u.mu.Unlock()
+	u.nodesMu.Unlock()
 	c := &u.commands[i]
 	if c.Handler != nil { // A release was sent before.
 		c = new(transport.Command)
@@ -113,7 +113,7 @@ func (l *lease) prepareRelease(c *transport.Command) {
 
 func (u *undoPhase) OnReply(c *transport.Command, v any, err error) {
 	i, p := c.Node, u.m.peers[c.Node]
-	u.mu.Lock()
+	u.nodesMu.Lock()
 	r := &u.nodes[i]
 	report, _ := wire.ParseReport(v)
 	deleted := report.Result == int64(1)
@@ -132,7 +132,7 @@ func (u *undoPhase) OnReply(c *transport.Command, v any, err error) {
 		r.stage = releaseAfterCreate
 	}
 	result := r.result
-	u.mu.Unlock()
+	u.nodesMu.Unlock()
 
 	switch {
 	case settled:
@@ -162,13 +162,13 @@ func (u *undoPhase) OnReply(c *transport.Command, v any, err error) {
 
 // finishNode ends the release on node i.
 func (u *undoPhase) finishNode(i int, found bool, err error) {
-	u.mu.Lock()
+	u.nodesMu.Lock()
 	u.nodes[i].stage = releaseDone
 	u.unfinished--
 	if u.unfinished == 0 {
 		u.m.schedule.Remove(&u.timeoutEntry)
 	}
-	u.mu.Unlock()
+	u.nodesMu.Unlock()
 	u.answer(answer{i, found, err})
 }
 
@@ -177,8 +177,8 @@ type undoTimeout undoPhase
 
 // OnDue leaves the nodes that have not answered to their settlers.
 func (u *undoTimeout) OnDue() (then func()) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
+	u.nodesMu.Lock()
+	defer u.nodesMu.Unlock()
 	for i := range u.nodes {
 		if u.nodes[i].stage != releaseDone {
 			u.m.peers[i].settler.addLeftover(u.l)

@@ -83,7 +83,7 @@ func (w *Witness) holder(ctx context.Context, ttl time.Duration, x *exchange) (h
 //
 // Deprecated: It exists for package shards. Use WithFenceFloor for tokens that you know, and Config.Volatile for a Redis that can lose
 // data.
-func (w *Witness) NoteLease(atMost uint64) { w.memory.RecordLease(atMost) }
+func (w *Witness) NoteLease(atMost uint64) { w.recordLease(atMost) }
 
 // maxAdmitted is how many reads and acquisitions with a lock delay a Manager has in flight. Their scripts are long: thousands at
 // once would time out at the server, and their releases and repetitions would keep it busy.

@@ -113,10 +113,11 @@ func (c *Candidate) newLock(a *Attempt, more ...redlock.LockOption) *redlock.Loc
 	if !c.cfg.NoHistory {
 		options = append(options, redlock.WithIdentity(c.Identity))
 	}
+	lock := c.cfg.Manager.NewLock(c.Keys.Lease, append(options, more...)...)
 	if c.Metrics != nil {
-		options = append(options, redlock.WithRenewalTimer(c.Metrics.ObserveRenewal))
+		leases.TimeRenewals(lock, c.Metrics.ObserveRenewal)
 	}
-	return c.cfg.Manager.NewLock(c.Keys.Lease, append(options, more...)...)
+	return lock
 }
 
 // floor returns a function for the higher of known and the result of Config.FenceFloor.

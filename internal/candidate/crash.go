@@ -113,7 +113,7 @@ func (c *Candidate) EndCrashedTerm(ctx context.Context, leaseDuration time.Durat
 	if c.HasProofAgainst(h.Metadata) {
 		c.RecordCrash(h.Metadata)
 		request.KeepsTimer = h.IsCopy // The timer stays, because a copy may have replaced a lock delay that protects another term.
-		if err := leases.ReleaseFor(ctx, c.witness, leaseDuration, request, stored); err != nil {
+		if err := leases.ReleaseFor(c.witness, ctx, leaseDuration, request, stored); err != nil {
 			c.Logger.V(1).Info("The term of the crashed leader could not be ended in Redis", "reason", err.Error())
 			return nil
 		}

@@ -30,10 +30,10 @@ func IsContended(err error) bool {
 func IsTaken(err error) bool { return IsContended(err) && redlock.DelayOf(err) == 0 }
 
 // IsSplit reports whether candidates may have collided, each with a part of the nodes.
-func IsSplit(err error) bool {
-	var q *redlock.QuorumError
-	return errors.As(err, &q) && q.Split()
-}
+func IsSplit(err error) bool { return leases.IsSplit(err) }
+
+// Refusal returns an error for which IsContended is true. It is for a term that finds its work done.
+func (t *Term) Refusal() error { return leases.Refusal(t.Lock) }
 
 // floorError is an error of Config.FenceFloor.
 type floorError struct{ error }

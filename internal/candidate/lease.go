@@ -37,12 +37,11 @@ var leases = hook.Registered[*redlock.Lock, *redlock.Witness, redlock.Holder]()
 type InRedis struct{ *redlock.Lock }
 
 func (l InRedis) Release(ctx context.Context, reason redlock.EndReason, ending wire.Ending) error {
-	l.SetEndReason(reason)
-	return leases.Release(ctx, l.Lock, ending)
+	return leases.Release(ctx, l.Lock, string(reason), ending)
 }
 
 func (l InRedis) GiveNotice(ctx context.Context, ending wire.Ending) {
-	leases.GiveNotice(ctx, l.Lock, ending)
+	leases.GiveNotice(l.Lock, ctx, ending)
 }
 
 // Loss is the error of a Lease that is lost for a reason that Redis does not tell. It is redlock.ErrLockLost.

@@ -35,7 +35,7 @@ func (c *Candidate) Read(ctx context.Context, leaseDuration time.Duration) (Hold
 }
 
 // RecordTerm records that there has been a term whose epoch is atMost or lower. c then notices if Redis has forgotten that term.
-func (c *Candidate) RecordTerm(atMost uint64) { c.witness.NoteLease(atMost) }
+func (c *Candidate) RecordTerm(atMost uint64) { leases.RecordLease(c.witness, atMost) }
 
 // RecordLeader records that h leads, which may be this candidate. It reports whether the term is a new one.
 func (c *Candidate) RecordLeader(h Holder) (isNew bool) {

@@ -9,40 +9,60 @@ import (
 	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
-// Leases has the operations.
+// Leases has the operations. Each comment begins with the function of package redlock that
+// implements the field, and redlock/hook.go lists them all.
 type Leases[Lock, Witness, Holder any] struct {
-	// Acquire calls try, which is TryLock or TryLockAfterDelay of a new Lock. The request also applies to renewals and to the release.
+	// acquireWithRequest calls try, which is TryLock or TryLockAfterDelay of a new Lock. The request
+	// also applies to renewals and to the release.
 	Acquire func(ctx context.Context, l Lock, try func(context.Context) error, r wire.Request) (wire.Result, error)
 
-	// Read is Witness.Holder.
+	// readWithRequest is Witness.Holder with a request.
 	Read func(ctx context.Context, w Witness, ttl time.Duration, r wire.Request) (h Holder, held bool, _ wire.Result, _ error)
 
-	// Release is Lock.Unlock.
-	Release func(ctx context.Context, l Lock, e wire.Ending) error
+	// releaseTerm is Lock.Unlock with a redlock.EndReason and an ending, for the history.
+	Release func(ctx context.Context, l Lock, reason string, e wire.Ending) error
 
-	// GiveNotice is Lock.giveNotice in redlock/notice.go. The Result of e is the reason.
-	GiveNotice func(ctx context.Context, l Lock, e wire.Ending)
+	// Lock.giveNotice writes the ending into the history before the release. Its Result is the reason.
+	GiveNotice func(l Lock, ctx context.Context, e wire.Ending)
 
-	// ReleaseFor releases the lease of a holder that a Read has shown, and that is dead for certain. It touches no other term.
-	ReleaseFor func(ctx context.Context, w Witness, ttl time.Duration, r wire.Request, dead Holder) error
+	// Witness.releaseFor releases the lease of a holder that a Read has shown, and that is dead for
+	// certain. It touches no other term.
+	ReleaseFor func(w Witness, ctx context.Context, ttl time.Duration, r wire.Request, dead Holder) error
 
-	// Locate returns where the copy of a term is, by the latest answers to its acquisition and its renewals.
+	// Lock.locateCopy returns where the copy of a term is, by the latest answers to its acquisition
+	// and its renewals.
 	Locate func(l Lock) (wire.Place, error)
 
-	// Floor returns the number that the next fencing token must exceed, by what w has seen, and by the clock with Config.Volatile.
+	// Witness.floor returns the number that the next fencing token must exceed, by what w has seen,
+	// and by the clock with Config.Volatile.
 	Floor func(w Witness) uint64
 
-	// Subscribe calls wake when the lease of w has been released, or may have been. wake must not block. Unlike a Watch, a
-	// Subscription needs no goroutine that waits.
+	// Witness.recordLease tells w of a lease that it has not seen, whose token is atMost or lower.
+	RecordLease func(w Witness, atMost uint64)
+
+	// Witness.subscribe calls wake when the lease of w has been released, or may have been. wake must
+	// not block. Unlike a Watch, a Subscription needs no goroutine that waits.
 	Subscribe func(w Witness, wake func()) Subscription
 
-	// WarnThroughSlog makes w tell slog's default logger of a Redis without persistence, if it has no logger. Call it before w is used.
+	// Witness.warnThroughSlog makes w tell slog's default logger of a Redis without persistence, if
+	// it has no logger. Call it before w is used.
 	WarnThroughSlog func(w Witness)
 
-	// RefusesUser reports whether the error of a node says that the password is wrong, or that the user lacks a right.
+	// Lock.timeRenewals passes the duration of each renewal to observe, which must return at once.
+	// Call it before l is used.
+	TimeRenewals func(l Lock, observe func(time.Duration))
+
+	// Lock.refusal returns the error of a contended TryLock.
+	Refusal func(l Lock) error
+
+	// isSplit reports whether contenders may have collided, each with a part of the nodes.
+	IsSplit func(error) bool
+
+	// refusesUser reports whether the error of a node says that the password is wrong, or that the
+	// user lacks a right.
 	RefusesUser func(error) bool
 
-	// WithAdvice adds a remedy to the error of a node, if one is known.
+	// transport.WithAdvice adds a remedy to the error of a node, if one is known.
 	WithAdvice func(error) error
 }
 

@@ -130,7 +130,7 @@ func (t *Turn) try(ctx context.Context, giveUpAt time.Time) (retry bool, err err
 	case err != nil:
 	case t.isCoveredBy(last):
 		_ = t.Release(ctx)
-		return false, fmt.Errorf("%s has run it at %s: %w", last.Identity, last.Start.Format(time.RFC3339), t.Lock.Refusal())
+		return false, fmt.Errorf("%s has run it at %s: %w", last.Identity, last.Start.Format(time.RFC3339), t.Refusal())
 	default:
 		t.job.seen.Store(t.lastRun.Fence)
 		if err = t.job.Write(ctx, t.Term, t.lastRun); err == nil {
