@@ -124,12 +124,19 @@ func areAllOrLease(ctx context.Context, c *conn.Connection, named *scan.Name) bo
 	return hasAny && err == nil && ctx.Err() == nil
 }
 
-func writeReport(w io.Writer, r doctor.Report) {
+func writeServers(w io.Writer, servers []doctor.Server) {
+	if len(servers) == 0 {
+		return
+	}
 	fmt.Fprintln(w, "SERVER\tMEDIAN\tP99\tSLOWEST\tCLOCK")
-	for _, s := range r.Servers {
+	for _, s := range servers {
 		fmt.Fprint(w, output.Line(s.Name, s.Median, s.P99, s.Slowest, s.Clock))
 	}
 	fmt.Fprintln(w)
+}
+
+func writeReport(w io.Writer, r doctor.Report) {
+	writeServers(w, r.Servers)
 	switch {
 	case len(r.Findings) > 0:
 	case r.Incomplete:

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/cmd/redlock/internal/doctor"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
@@ -227,4 +228,10 @@ func TestDoctorPrescribesAnAddressTTLForReplicasBehindOneName(t *testing.T) {
 	if report.Setup.Kind != "replicas behind one name" || report.Setup.Flags != "--address-ttl=45s" {
 		t.Errorf("the set-up is %+v", report.Setup)
 	}
+}
+
+func TestDoctorPrintsNoTableWithoutAServer(t *testing.T) {
+	var out strings.Builder
+	writeReport(&out, doctor.Report{Findings: []string{"this server is a Sentinel"}})
+	wantNone(t, out.String(), "MEDIAN")
 }

@@ -46,7 +46,7 @@ func (t target) isRunByAnother() bool {
 }
 
 func (t target) explainOtherRunner() string {
-	if t.isRedlockRun {
+	if t.isSurelyRedlockRun() {
 		return "redlock run --once started it, and does not accept requests: end it with redlock step-down"
 	}
 	return "robfig/cron, gocron or an earlier release started it, and does not accept requests: end it in that program"

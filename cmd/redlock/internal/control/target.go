@@ -56,6 +56,10 @@ func (t target) send(ctx context.Context, request runs.Request) error {
 	return request.Send(ctx, t.manager, t.keys, time.Time{})
 }
 
+// isSurelyRedlockRun leaves out the releases before format 6. After epoch --raise, their runs cannot
+// be told from those of gocron or robfig/cron.
+func (t target) isSurelyRedlockRun() bool { return t.isRedlockRun && t.holder.Ranked }
+
 func (t target) isRunning() bool {
 	return t.last.Outcome == runs.Running && t.holder.Held() && t.holder.Epoch == t.last.Fence
 }
@@ -77,7 +81,7 @@ func (t target) checkObeys(ctx context.Context) error {
 	if err := t.checkIsJob(ctx); err != nil || t.last.IsScheduled() {
 		return err
 	}
-	if t.last.ExitCode != nil || t.isRedlockRun {
+	if t.last.ExitCode != nil || t.isSurelyRedlockRun() {
 		return fmt.Errorf("%s is a job of redlock run --once, which does not accept requests: change its crontab, or start it by hand", t.name)
 	}
 	return fmt.Errorf("%s does not accept requests, because robfig/cron, gocron or an earlier release runs it: use its own scheduler, "+
