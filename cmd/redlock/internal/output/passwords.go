@@ -2,16 +2,17 @@ package output
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"io"
+	"log/slog"
 	"maps"
 	"os"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/ndyakov/go-redlock/internal/textfile"
+	"unicode"
 )
 
 // A URL with a password can land in any argument, and cobra, package net and others quote what they refuse. So passwords are
@@ -76,7 +77,9 @@ func passwordsIn(text string) (found []password) {
 		}
 	}
 	if match := namedPassword.FindStringSubmatch(text); match != nil {
-		found = append(found, password{match[1], strings.TrimRight(textfile.Trim(match[2]), `"'`), ""})
+		// Only the end is trimmed, because the secret must follow its name as it does in the text.
+		secret := strings.TrimRight(strings.TrimRightFunc(match[2], unicode.IsSpace), `"'`)
+		found = append(found, password{match[1], secret, ""})
 	}
 	return found
 }
@@ -108,7 +111,16 @@ func spellings(text string) []string {
 	all := []string{
 		text, OneLine(text), strings.TrimSuffix(Line(text), "\n"),
 		inQuotes(strconv.Quote(text)), inQuotes(strconv.QuoteToASCII(text)), inQuotes(string(asJSON)),
+		inJSONLog(text),
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
+}
+
+// inJSONLog returns a text as package slog writes it, which escapes other characters than package json.
+func inJSONLog(text string) string {
+	var line strings.Builder
+	_ = slog.NewJSONHandler(&line, nil).Handle(context.Background(), slog.Record{Message: text}) // A Builder never fails.
+	_, escaped, _ := strings.Cut(line.String(), `"msg":"`)
+	return strings.TrimSuffix(escaped, "\"}\n")
 }
