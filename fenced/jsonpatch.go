@@ -8,6 +8,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	kubejson "k8s.io/apimachinery/pkg/util/json"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
@@ -30,7 +31,7 @@ type step struct {
 }
 
 func parseJSONPatch(data []byte) (p jsonPatch, err error) {
-	err = json.Unmarshal(data, &p)
+	err = kubejson.Unmarshal(data, &p) // Unlike package json, the server tells "op" from "OP".
 	return p, err
 }
 
@@ -104,9 +105,9 @@ func (s step) newMetadata() (metav1.ObjectMeta, bool) {
 	case s.Op != "add" && s.Op != "replace":
 		return whole.ObjectMeta, false
 	case s.Path == "":
-		err = json.Unmarshal(s.Value, &whole)
+		err = kubejson.Unmarshal(s.Value, &whole)
 	case s.Path == "/metadata":
-		err = json.Unmarshal(s.Value, &whole.ObjectMeta)
+		err = kubejson.Unmarshal(s.Value, &whole.ObjectMeta)
 	default:
 		return whole.ObjectMeta, false
 	}
