@@ -68,10 +68,21 @@ func decode(h redlock.Holder, held bool, err error) (Holder, error) {
 	if json.Unmarshal([]byte(h.Metadata), &m) != nil || m.HolderIdentity == "" {
 		m = Metadata{HolderIdentity: UnknownHolder}
 	}
-	if !m.AcquireTime.IsZero() {
-		m.AcquireTime = m.AcquireTime.Local()
+	return newHolder(m.withinBounds(), h.FencingToken, h.TTL), nil
+}
+
+// withinBounds returns m in the local time zone. A duration or a time that no candidate can have
+// written counts as unknown, because it could overflow, or could not be encoded.
+func (m Metadata) withinBounds() Metadata {
+	if seconds := int64(m.LeaseDurationSeconds); seconds < 0 || seconds > int64(redlock.MaxExpiry/time.Second) {
+		m.LeaseDurationSeconds = 0
 	}
-	return newHolder(m, h.FencingToken, h.TTL), nil
+	if year := m.AcquireTime.Year(); 1 < year && year < 9999 {
+		m.AcquireTime = m.AcquireTime.Local()
+	} else {
+		m.AcquireTime = time.Time{}
+	}
+	return m
 }
 
 // Held reports whether somebody has the lease.

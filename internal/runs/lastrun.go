@@ -218,18 +218,33 @@ func (r LastRun) Finish(result error, now time.Time) LastRun {
 }
 
 // Read returns the last run at key, or the zero LastRun.
-func Read(ctx context.Context, m *redlock.Manager, key string) (r LastRun, err error) {
+func Read(ctx context.Context, m *redlock.Manager, key string) (LastRun, error) {
 	value, ttl, err := m.Load(ctx, key)
 	if err != nil || value == "" {
-		return r, err
+		return LastRun{}, err
 	}
-	if !strings.HasPrefix(value, "{") || json.Unmarshal([]byte(value), &r) != nil { // Format 1 stores only the identity.
+	return Parse(value, ttl), nil
+}
+
+// Parse returns the last run in a stored value, whose key has this TTL.
+func Parse(value string, ttl time.Duration) (r LastRun) {
+	if !strings.HasPrefix(value, "{") || !decode(value, &r) || min(r.Attempt, r.Retried) < 0 { // Format 1 stores only the identity.
 		r = LastRun{Run: Run{Identity: value, Outcome: Ended, Start: time.Now().Add(ttl - Keep).Round(time.Second)}}
 	}
 	if ttl > 0 && !r.IsEmpty() {
 		r.CountedAgo = max(Keep-ttl, 1)
 	}
-	return r, nil
+	return r
+}
+
+// decode reports whether a value is valid JSON that can also be written back. Package json reads
+// some times that it refuses to write, such as those with an offset of 24 hours.
+func decode[T LastRun | Control](value string, into *T) bool {
+	if json.Unmarshal([]byte(value), into) != nil {
+		return false
+	}
+	_, err := json.Marshal(into)
+	return err == nil
 }
 
 // Write stores r at key in a term. It retries until the current validity of the lease ends, or until ctx ends.

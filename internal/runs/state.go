@@ -2,7 +2,6 @@ package runs
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"time"
 
@@ -24,12 +23,21 @@ func ReadState(ctx context.Context, m *redlock.Manager, keys candidate.Keys) (s 
 	return s.At(time.Now()), err
 }
 
-func readControl(ctx context.Context, m *redlock.Manager, keys candidate.Keys) (c Control, err error) {
+func readControl(ctx context.Context, m *redlock.Manager, keys candidate.Keys) (Control, error) {
 	value, _, err := m.Load(ctx, keys.Control)
-	if err != nil || json.Unmarshal([]byte(value), &c) != nil {
-		return Control{}, err // A damaged Control counts as empty, and the next request replaces it.
+	if err != nil {
+		return Control{}, err
 	}
-	return c, nil
+	return ParseControl(value), nil
+}
+
+// ParseControl returns the requests in a stored value. A damaged value counts as empty, and the next
+// request replaces it.
+func ParseControl(value string) (c Control) {
+	if !decode(value, &c) {
+		return Control{}
+	}
+	return c
 }
 
 // Requests returns what has been asked of the job. The Record has a copy of the suspension, in case Redis loses the Control.

@@ -107,5 +107,7 @@ func (l *List) UnmarshalText(text []byte) error {
 			*l = append(*l, shard)
 		}
 	}
+	slices.Sort(*l) // Has needs the order, whoever has written the text.
+	*l = slices.Compact(*l)
 	return nil
 }

@@ -56,5 +56,5 @@ func (i Info) IsCluster() bool { return i["cluster_enabled"] == "1" }
 // Replicas returns the number of connected replicas, or 0 if the server does not tell.
 func (i Info) Replicas() int {
 	n, _ := strconv.Atoi(i["connected_slaves"])
-	return n
+	return max(n, 0)
 }
