@@ -11,13 +11,29 @@ permissions:
   contents: read
 
 jobs:
+  changelog: # first, because the stages take long
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      version: ${{ steps.check.outputs.version }}
+    steps:
+      - uses: actions/checkout@v4
+      - name: the changelog begins with this version, and gives its date
+        id: check
+        env:
+          TAG: ${{ github.event_name == 'push' && github.ref_name || '' }}
+        run: |
+          version=$(hack/release/version.sh "$TAG")
+          echo "version=$version" >>"$GITHUB_OUTPUT"
+
   all:
+    needs: changelog
     uses: ./.github/workflows/stages.yml
     with:
       stages: all
 
   release:
-    needs: all
+    needs: [changelog, all]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     permissions:
@@ -27,6 +43,7 @@ jobs:
       attestations: write
     env:
       IS_RELEASE: ${{ github.event_name == 'push' }}
+      VERSION: ${{ needs.changelog.outputs.version }}
       IMAGE: ghcr.io/${{ github.repository }}
     steps:
       - uses: actions/checkout@v4
@@ -39,13 +56,6 @@ jobs:
           cache: false # nothing that another workflow has stored gets into a release
       - uses: docker/setup-buildx-action@v3 # one image for two platforms
         id: buildx
-      - name: the changelog begins with this version, and gives its date
-        run: |
-          heading=$(grep -m 1 '^## \[[0-9]' CHANGELOG.md)
-          [[ $heading =~ ^##\ \[(.+)\]\ -\ [0-9]{4}-[0-9]{2}-[0-9]{2}$ ]] || { echo "there is no date in: $heading"; exit 1; }
-          version=v${BASH_REMATCH[1]}
-          [ "$IS_RELEASE" = false ] || [ "$GITHUB_REF_NAME" = "$version" ] || { echo "the changelog is for $version"; exit 1; }
-          echo "VERSION=$version" >>"$GITHUB_ENV"
       - run: make release-check STRICT=1
       - run: make release-build
       - name: build the image
