@@ -33,6 +33,7 @@ SEEDS     ?= 1000
 PLANS     ?= 8
 MINUTES   ?= 5
 MORE      ?= 1
+FUZZTIME  ?= 2m
 BENCH     ?= .
 BENCHTIME ?= 1s
 COUNT     ?= 1
@@ -147,6 +148,10 @@ model: ## visit every state of a small Redlock, with MORE faults than the tests 
 .PHONY: mutants
 mutants: redis-server ## break the library in one place at a time, and check that the tests find it
 	$(GO) run ./hack/mutants
+
+.PHONY: fuzz
+fuzz: ## fuzz every parser for FUZZTIME (FUZZTIME=2m, RUN=regexp: some); the other targets run only the seeds
+	@GO="$(GO)" FUZZTIME="$(FUZZTIME)" RUN='$(value RUN)' hack/fuzz.sh $(TESTFLAGS)
 
 .PHONY: chaos
 chaos: redis-server c-compiler ## kill, freeze, throttle and disconnect real processes, with clocks that jump, also on Cluster and Sentinel (PLANS=8, or SEED=n); Linux

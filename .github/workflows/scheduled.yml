@@ -1,4 +1,4 @@
-# Once a day: all stages of .ci/run, the searches with many more seeds, the release check, and the tests on macOS and Windows.
+# Once a day: the stages of .ci/run, of which the searches run for much longer, the release check, and the tests on macOS and Windows.
 name: scheduled
 on:
   schedule:
@@ -12,7 +12,7 @@ jobs:
   all:
     uses: ./.github/workflows/stages.yml
     with:
-      stages: all
+      stages: nightly
 
   long:
     name: ${{ matrix.run }}
@@ -27,6 +27,7 @@ jobs:
           - make sim SEEDS=100000
           - make model
           - make mutants
+          - make fuzz
           - make chaos PLANS=200
           - make soak MINUTES=60
           - make test-kind
@@ -52,6 +53,11 @@ jobs:
         with:
           name: chaos
           path: ${{ runner.temp }}/chaos-*
+      - uses: actions/upload-artifact@v4
+        if: failure() && contains(matrix.run, 'fuzz')
+        with:
+          name: fuzz
+          path: "**/testdata/fuzz"
 
   platforms:
     name: tests on ${{ matrix.os }}

@@ -4,7 +4,7 @@ on:
   workflow_call:
     inputs:
       stages:
-        description: The argument of .ci/run. It is empty for the gate, or "all".
+        description: The argument of .ci/run. It is empty for the gate, or "nightly" or "all".
         type: string
         default: ""
 
