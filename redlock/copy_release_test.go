@@ -25,7 +25,7 @@ func TestNewServerReleasesACopyBeforeItsFirstReply(t *testing.T) {
 
 		p.answerAfter(200 * time.Millisecond)
 		released := make(chan error, 1)
-		go func() { released <- leases.Release(t.Context(), l, wire.Ending{}) }()
+		go func() { released <- leases.Release(t.Context(), l, "", wire.Ending{}) }()
 		time.Sleep(150 * time.Millisecond)
 		if n := w.holding("k"); n > 0 {
 			t.Errorf("%d servers have the copy when the process exits", n)
