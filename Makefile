@@ -212,9 +212,9 @@ bench-smoke: ## run every benchmark once
 	@$(MAKE) --no-print-directory bench BENCHTIME=1x
 
 .PHONY: bad-days
-bad-days: redis-server ## what outages cost an operator with a Lease, Redis or both, 25 minutes; writes docs/benchmarks.md and test/baddays/results.md (a try: RUN=regexp OUTAGE=20s)
+bad-days: redis-server ## what outages cost an operator with a Lease, Redis or both, 35 minutes; writes docs/benchmarks.md and test/baddays/results.md (a try: RUN=regexp OUTAGE=20s)
 	assets=$$(GO="$(GO)" hack/envtest/servers.sh) && KUBEBUILDER_ASSETS=$$assets $(GO) test -tags envtest ./test/baddays -vet=off -count=1 \
-		-timeout 50m -v -run '^TestBadDays$$' -page $(CURDIR)/docs/benchmarks.md -details $(CURDIR)/test/baddays/results.md \
+		-timeout 1h -v -run '^TestBadDays$$' -page $(CURDIR)/docs/benchmarks.md -details $(CURDIR)/test/baddays/results.md \
 		-rows '$(value RUN)' -outage $(OUTAGE) $(TESTFLAGS)
 
 .PHONY: bench-peers

@@ -11,7 +11,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
-// The test works on copies of the real pages, so that a missing mark shows now and not after a run of 25 minutes.
+// The test works on copies of the real pages, so that a missing mark shows now and not after a run of 35 minutes.
 func TestEachTableIsPublishedOnItsOwnPage(t *testing.T) {
 	const machine = "Measured on this machine.\n"
 	read := func(file string) string {

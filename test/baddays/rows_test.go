@@ -41,15 +41,15 @@ func (r row) hasCell(s setup) bool {
 type stage int
 
 const (
-	crowd      stage = iota // these mostly wait, and all run side by side
-	busyCrowd               // The cells of the crowd with a short lease renew so often that they run apart.
-	incidents               // These follow the crowd, since their servers need the CPU to restart.
-	days                    // These compare the ways, and create many objects.
-	traps                   // These need several more kube-apiservers.
-	timed                   // after the crowd, since milliseconds matter
-	alone                   // one cell at a time, since it needs the CPU
-	large                   // These start side by side, and are measured one at a time.
-	throughout              // beside all other stages, since it takes as long as they do together
+	crowd     stage = iota // these mostly wait, and all run side by side
+	busyCrowd              // The cells of the crowd with a short lease renew so often that they run apart.
+	incidents              // These follow the crowd, since their servers need the CPU to restart.
+	days                   // These compare the ways, and create many objects.
+	traps                  // These need several more kube-apiservers.
+	timed                  // after the crowd, since milliseconds matter
+	alone                  // one cell at a time, since it needs the CPU
+	large                  // These start side by side, and are measured one at a time.
+	quiet                  // These have little time to spare, so a crowd on the same API server could cost them a term.
 )
 
 func (r row) stageOf(s setup) stage {
@@ -64,15 +64,15 @@ var costRows = []row{
 	// The API server is overloaded.
 	{
 		name: "overload-latency", title: "the API server is overloaded for 10 minutes: random latency, median 4 s",
-		measure: costOfOverload(randomLatency(4 * time.Second)), stage: throughout, variant: variant{IsBusy: true},
+		measure: costOfOverload(randomLatency(4 * time.Second)), stage: quiet, variant: variant{IsBusy: true},
 	},
 	{
 		name: "overload-timeouts", title: "the API server is overloaded for 10 minutes: 30% of requests time out",
-		measure: costOfOverload(randomTimeouts(0.3)), stage: throughout, variant: variant{IsBusy: true},
+		measure: costOfOverload(randomTimeouts(0.3)), stage: quiet, variant: variant{IsBusy: true},
 	},
 
 	// A store is unavailable.
-	{name: "redis-away", title: "Redis is unavailable for 10 minutes", measure: costOf(during(10*time.Minute, redisIsAway)), stage: throughout},
+	{name: "redis-away", title: "Redis is unavailable for 10 minutes", measure: costOf(during(10*time.Minute, redisIsAway)), stage: quiet},
 	{name: "redis-empty", title: "Redis restarts empty", measure: costOf(redisRestartsEmpty)},
 	{name: "redis-failover", title: "Redis fails over in 5 s", measure: costOf(redisFailsOver), hasStandby: true},
 	{name: "api-away", title: "the API server is unavailable for 60 s", measure: costOfAMinute(apiIsAway)},
@@ -136,7 +136,7 @@ var costRows = []row{
 	{name: "api-very-slow", title: "the API server answers after 6 s", measure: costOfAMinute(apiIsSlow(verySlow))},
 	{
 		name: "api-slow-label", title: "the API server takes 3 s, and somebody labels the Lease", needsLease: true,
-		measure: costOf(leaseIsLabelled), limit: &limit{hasNoExit: true},
+		measure: costOf(leaseIsLabelled), stage: quiet, limit: &limit{hasNoExit: true},
 	},
 	{
 		name: "api-hangs", title: "one API server hangs on open connections; new ones would work",

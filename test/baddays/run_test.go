@@ -74,12 +74,9 @@ type run struct {
 }
 
 func (run run) measure(t *testing.T, results []*result) {
-	var background sync.WaitGroup
-	background.Go(func() { run.measureStage(t, results, throughout) })
-	for _, s := range []stage{crowd, busyCrowd, incidents, days, traps, timed, alone, large} {
+	for _, s := range []stage{quiet, alone, crowd, busyCrowd, incidents, days, traps, timed, large} {
 		run.measureStage(t, results, s)
 	}
-	background.Wait()
 }
 
 // measureStage measures the cells of one stage. t.Parallel would run only as many at a time as there are cores.
