@@ -181,6 +181,7 @@ func TestJSONPatchKeepsTheStampWhateverItsStepsDo(t *testing.T) {
 		`{"op":"remove","path":"/metadata/annotations"}`:                                       {},
 		`{"op":"replace","path":"/metadata/annotations","value":null}`:                         {},
 		`{"op":"add","path":"/metadata/annotations","value":{"c":"d"}}`:                        {"c": "d"},
+		`{"Op":"add","Path":"/metadata/annotations","Value":{"c":"d"}}`:                        {"c": "d"},
 		`{"op":"test","path":"/metadata/annotations","value":{"a":"b"}}`:                       {"a": "b"},
 		`{"op":"remove","path":"/metadata/annotations/redlock.ndyakov.github.io~1epoch"}`:      {"a": "b"},
 		`{"op":"move","from":"/metadata/annotations","path":"/spec/nodeSelector"}`:             {},

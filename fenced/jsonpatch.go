@@ -30,8 +30,9 @@ type step struct {
 	Value json.RawMessage `json:"value,omitempty"`
 }
 
+// parseJSONPatch accepts "Op" for "op", as a Go struct without tags has it. The server gets the steps as they were read here.
 func parseJSONPatch(data []byte) (p jsonPatch, err error) {
-	err = kubejson.Unmarshal(data, &p) // Unlike package json, the server tells "op" from "OP".
+	err = json.Unmarshal(data, &p)
 	return p, err
 }
 
@@ -97,7 +98,8 @@ func (s step) text() (text string) {
 	return text
 }
 
-// newMetadata returns the metadata with which s replaces all of the stored metadata, if it does so.
+// newMetadata returns the metadata with which s replaces all of the stored metadata, if it does so. Like the server, it tells
+// "annotations" from "Annotations".
 func (s step) newMetadata() (metav1.ObjectMeta, bool) {
 	var whole metav1.PartialObjectMetadata
 	var err error
