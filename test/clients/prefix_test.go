@@ -118,6 +118,10 @@ func TestWaiterUnderAPrefixHookBacksOff(t *testing.T) {
 	withPrefix(t, func(t *testing.T, d *deployment, h *prefixHook) {
 		holder := d.manager(t, h.setup, patient).NewLock("k")
 		acquire(t, holder)
+		for _, server := range d.servers { // Lock returns with a majority, and the waiter could overtake it on the last node.
+			admin := server.Client()
+			wait.For(t, "the node has the lease", func() bool { return admin.Exists(t.Context(), prefix+"k").Val() == 1 })
+		}
 		waiter := d.manager(t, h.setup, patient).NewLock("k", redlock.WithMaxWait(time.Second))
 		before := h.commands.Load()
 		if waiter.Lock(t.Context()) == nil {
