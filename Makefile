@@ -17,9 +17,13 @@ export GORACE ?= atexit_sleep_ms=0
 test test-long test-versions test-servers sim mutants: export GOGC ?= 400
 
 TAGS := long,model,envtest,kind,kubelet,chaos,soak,servers,kvrocks,compat,tutorial,container
+# The slowest of the long tests have the constraint !gate.
+LONG_TAGS := $(if $(filter core,$(PART)),long gate,long)
 # `make test` runs the packages of the product, and `make test-long` all others.
 SUITES  = $(shell GOWORK=off $(GO) list ./test/... ./hack/... ./internal/testkit/...)
-PRODUCT = $(filter-out $(SUITES),$(shell GOWORK=off $(GO) list ./...))
+# The slowest come first, so that none of them runs alone at the end.
+SLOWEST := $(addprefix github.com/ndyakov/go-redlock/,redlock cmd/redlock resourcelock election cronjob)
+PRODUCT = $(SLOWEST) $(filter-out $(SLOWEST) $(SUITES),$(shell GOWORK=off $(GO) list ./...))
 # Many tests wait, so more packages run than there are cores.
 USUAL := -vet=off -shuffle=on -timeout 15m -p 4
 # The Lua interpreter of miniredis shares nothing between goroutines, and with the race detector it would take most of the time.
@@ -55,9 +59,9 @@ test: redis-server c-compiler ## the quick tests of every product package, with 
 	@set -e; for module in $(filter integrations/%,$(NESTED)); do $(GO) -C $$module test $(USUAL) $(RACE) $(TESTFLAGS) ./...; done
 
 .PHONY: test-long
-test-long: redis-server prometheus sqlite3 interpreters tini systemd-analyze ## the tests with the build tag long, which need other programs or much time, and the suites in test/
-	@GO="$(GO)" hack/test-long.sh $(USUAL) $(TESTFLAGS)
-	$(GO) test -tags long $(USUAL) -p 2 $(TESTFLAGS) $(SUITES)
+test-long: redis-server prometheus sqlite3 interpreters tini systemd-analyze ## the tests with the build tag long, which need other programs or much time, and the suites in test/ (PART=core: without the slowest)
+	@GO="$(GO)" hack/test-long.sh -tags '$(LONG_TAGS)' $(USUAL) $(TESTFLAGS)
+	$(GO) test -tags '$(LONG_TAGS)' $(USUAL) -p 2 $(TESTFLAGS) $(SUITES)
 	$(GO) -C examples/cron test $(USUAL) $(TESTFLAGS) ./...
 
 # The race detector slows the simulations severalfold, so they get more time. test-servers runs test/clients with it.
@@ -139,6 +143,7 @@ fmt: ## format the sources
 .PHONY: sim
 sim: ## simulate SEEDS plans of faults in virtual time (SEEDS=1000), or replay one with its timeline (SEED=n)
 	$(GO) test ./test/sim/... -vet=off -count=1 -timeout $(LONG) $(if $(SEED),-seed $(SEED) -v,-seeds $(SEEDS)) $(TESTFLAGS)
+	$(if $(SEED),,$(GO) test ./cronjob -vet=off -count=1 -run '^TestEachTickIsAccountedForOnce$$' -law.seeds 24 $(TESTFLAGS))
 
 .PHONY: model
 model: ## visit every state of a small Redlock, with MORE faults than the tests allow (MORE=1), and of OrLease
@@ -243,7 +248,7 @@ demo-shards: ## replicas share the objects of a controller, one is killed, anoth
 	$(GO) run ./examples/sharded-controller
 
 .PHONY: ci
-ci: ## what a pull request must pass, at most 20 minutes on two cores (STAGES=all: everything; or STAGES="lint test")
+ci: ## what a pull request must pass, at most 15 minutes on two cores (STAGES=all: everything; or STAGES="lint test")
 	.ci/run $(STAGES)
 
 .PHONY: release-check

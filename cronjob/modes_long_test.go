@@ -2,7 +2,5 @@
 
 package cronjob
 
-// Tests in all files run on three nodes too, so the directive has `make test-long` run the whole package.
-//
-//long:package
+// Tests in all files run on three nodes too, so hack/test-long.sh runs the quick tests of this package as well.
 func init() { modes = append(modes, 3) }

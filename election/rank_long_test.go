@@ -6,8 +6,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/ndyakov/go-redlock/redlock"
 )
 
 func TestBetterCandidateThatCannotAcquireAsksEverMoreRarely(t *testing.T) {
@@ -40,5 +43,81 @@ func TestRollingUpdateMovesTheLeaderOnce(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+func TestLeaderStepsDownForACandidateThatHasBeenBetterForALeaseDuration(t *testing.T) {
+	inContest(t, func(c contest) {
+		leader := c.join("leader", 0)
+		brief := c.join("brief", 9)
+		time.Sleep(defaultLease - time.Second)
+		brief.end()
+		c.join("better", 1)
+		c.join("best", 2)
+		time.Sleep(defaultLease - time.Second)
+		c.wantLeaders("leader")
+		time.Sleep(6 * defaultRetry) // The rank of brief still counts.
+		c.wantLeaders("leader", "best")
+		time.Sleep(10 * defaultLease)
+		c.wantLeaders("leader", "best")
+		c.wantReason(leader.m, 0, redlock.EndOutranked)
+	})
+}
+
+func TestLeaderThatCannotWorkIsReplacedByOneThatCan(t *testing.T) {
+	inContest(t, func(c contest) {
+		var broken, never atomic.Bool
+		leader := c.join("leader", 9, unless(&broken))
+		c.join("follower", 0, unless(&never))
+		time.Sleep(time.Minute)
+		broken.Store(true)
+		time.Sleep(16 * time.Second)
+		c.wantLeaders("leader", "follower")
+		c.wantReason(leader.m, 0, redlock.EndUnable)
+		time.Sleep(time.Minute)
+		c.wantLeaders("leader", "follower")
+		broken.Store(false)
+		time.Sleep(defaultLease + 4*defaultRetry)
+		c.wantLeaders("leader", "follower", "leader")
+	})
+}
+
+func TestNamedSuccessorKeepsItsTermAgainstAnyPriority(t *testing.T) {
+	inContest(t, func(c contest) {
+		var broken atomic.Bool
+		best := c.join("best", 9)
+		c.join("better", 5)
+		c.join("named", 0, unless(&broken))
+		if err := RequestHandover(c.Context(), best.m, "ns", "name", "named"); err != nil {
+			c.Fatal(err)
+		}
+		time.Sleep(time.Hour / 10)
+		c.wantLeaders("best", "named")
+		c.wantReason(best.m, 0, redlock.EndSteppedDown)
+		broken.Store(true)
+		time.Sleep(20 * time.Second)
+		c.wantLeaders("best", "named", "best")
+	})
+}
+
+func TestFollowerOfEqualRankReadsOncePerLeaseDuration(t *testing.T) {
+	// The follower reads again when the TTL that it has seen would end, which is every 14 s. The test counts over a multiple of that
+	// period, so that the count does not depend on the time of the first read.
+	const readPeriod = 14 * time.Second
+	commands := func(priority int) (n int) {
+		inContest(t, func(c contest) {
+			var never atomic.Bool
+			c.join("leader", priority, unless(&never))
+			c.join("follower", priority, unless(&never))
+			time.Sleep(defaultLease)
+			before := c.server.CommandCount()
+			time.Sleep(10 * readPeriod)
+			n = c.server.CommandCount() - before
+		})
+		return n
+	}
+	const perRenewal, perRead = 5, 10 // These counts include the commands inside the scripts.
+	if plain, ranked := commands(0), commands(7); plain != ranked || plain > 70*perRenewal+10*perRead {
+		t.Errorf("Redis executes %d commands without a priority, and %d with the same one", plain, ranked)
 	}
 }

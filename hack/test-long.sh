@@ -1,18 +1,17 @@
 #!/usr/bin/env bash
-# Runs the product's tests in the files with the build tag long. The other tests of a package run only if one of its files has the
-# line //long:package. Arguments go to `go test`.
+# Runs the product's tests in the files with the build tag long, and the quick tests of cronjob on three nodes. Arguments go to `go test`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
+long='^//go:build .*\blong\b'
 
-# files_with LINE: the product's test files that have such a line. The Makefile runs the suites and the test kit whole.
-files_with() { grep -rlxE --include='*_test.go' --exclude-dir={test,hack,testkit} "$1" .; }
+# tests_in FILES: a pattern for their tests.
+tests_in() { echo "^($(xargs sed -nE 's/^func ((Test|Example|Fuzz)[A-Za-z0-9_]*)\(.*/\1/p' <<<"$1" | paste -sd '|' -))\$"; }
 
-files=$(
-	files_with '//go:build (.* )?long( .*)?'
-	files_with //long:package | while read -r file; do ls "${file%/*}"/*_test.go; done
-)
-tests=$(xargs sed -nE 's/^func ((Test|Example|Fuzz)[A-Za-z0-9_]*)\(.*/\1/p' <<<"$files" | paste -sd '|' -)
+# The Makefile runs the suites and the test kit whole.
+files=$(grep -rlE --include='*_test.go' --exclude-dir={test,hack,testkit} "$long" .)
 packages=$(sed 's|/[^/]*$||' <<<"$files" | sort -u)
+# `make test` has run these on one node.
+jobs=$(tests_in "$(grep -LE "$long" cronjob/*_test.go)")
 # Some packages run more tests at a time than there are cores, because their quick tests wait. Most long tests compute.
 # shellcheck disable=SC2086 # one word for each package
-exec "${GO:-go}" test -tags long -parallel "$(getconf _NPROCESSORS_ONLN)" -run "^($tests)\$" "$@" $packages
+exec "${GO:-go}" test -parallel "$(getconf _NPROCESSORS_ONLN)" -run "$(tests_in "$files")|$jobs" -skip "$jobs/^1_nodes\$" "$@" $packages

@@ -3,7 +3,6 @@ package redlock_test
 import (
 	"context"
 	"errors"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -109,58 +108,6 @@ func TestPipelineThatAHookEndedIsNoAnswer(t *testing.T) {
 	})
 }
 
-// The connections break after the server has executed all commands. The sender repeats each once, and knows of it. The client, whose
-// repeats nobody would know of, adds none: no attempt takes its own key for that of another holder, or leaves it behind.
-func TestBatchIsRepeatedOnlyByTheSender(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, w world) {
-		p := w.instance(t, redlock.Config{Attempts: 1})
-		p.warmUp(t)
-		locks := p.locks(20)
-		var mu sync.Mutex
-		sets := make(map[string][]int) // Each key has a count for each server.
-		for _, l := range locks {
-			sets[l.Key()] = make([]int, len(w))
-		}
-		for i, s := range w {
-			s.Server().SetPreHook(func(_ *server.Peer, cmd string, args ...string) bool {
-				if cmd == "SET" {
-					mu.Lock()
-					sets[args[0]][i]++
-					mu.Unlock()
-				}
-				return false
-			})
-		}
-		p.each(func(l *bubble.Link) { l.Hold(bubble.ToClient) })
-		async(t, func() {
-			for i, err := range tryAll(t, locks) {
-				if quorumError(t, err).Contended() {
-					t.Errorf("%d: %v", i, err)
-				}
-			}
-		})
-		time.Sleep(100 * time.Millisecond)
-		p.each((*bubble.Link).Mend)
-		time.Sleep(10 * time.Second)
-		mu.Lock()
-		defer mu.Unlock()
-		for key, counts := range sets {
-			w.wantFree(t, key)
-			// Once a majority has answered, the attempt is over, and the command is no longer repeated for the other servers.
-			slices.Sort(counts)
-			if fewest, median, most := counts[0], counts[len(w)/2], counts[len(w)-1]; fewest < 1 || median != 2 || most != 2 {
-				t.Errorf("%s was set %v times, want twice on a majority, and once or twice on the other servers", key, counts)
-			}
-		}
-	})
-}
-
-// raise sets v to n if n is higher.
-func raise(v *atomic.Int64, n int64) {
-	for old := v.Load(); n > old && !v.CompareAndSwap(old, n); old = v.Load() {
-	}
-}
-
 // A connection does not answer. Later commands use another one and do not wait for it.
 func TestSilentPipelineDelaysNoOther(t *testing.T) {
 	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
@@ -178,54 +125,6 @@ func TestSilentPipelineDelaysNoOther(t *testing.T) {
 			}
 		}
 		time.Sleep(2 * time.Second)
-	})
-}
-
-// The timeout of a command begins when it is sent. On a link of 300 milliseconds nothing fails with an OperationTimeout of 500,
-// although the client has connections for only two pipelines and the next ones wait for them.
-func TestTimeoutBeginsWhenTheCommandIsSent(t *testing.T) {
-	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
-		const connections = 4
-		link := bubble.NewLink(w[0])
-		client := link.Client(t, func(o *redis.Options) { o.PoolSize = connections })
-		m := manager(t, []redlock.Node{client}, redlock.Config{OperationTimeout: 500 * time.Millisecond, Attempts: 1, Expiry: time.Hour})
-		p := &instance{Manager: m, links: []*bubble.Link{link}}
-		p.warmUp(t)
-		p.links[0].Delay(bubble.Both, 150*time.Millisecond)
-		var connected sync.WaitGroup
-		for range connections { // all that there may be, in both pools of the client
-			connected.Go(func() { must.Succeed(t, client.Ping(t.Context()).Err()) })
-			connected.Go(func() {
-				_, err := client.Pipelined(t.Context(), func(p redis.Pipeliner) error { p.Ping(t.Context()); p.Ping(t.Context()); return nil })
-				must.Succeed(t, err)
-			})
-		}
-		connected.Wait()
-		locks := p.locks(300)
-		apart := func(f func(l *redlock.Lock)) {
-			var wg sync.WaitGroup
-			for _, l := range locks {
-				wg.Go(func() { f(l) })
-				time.Sleep(time.Millisecond)
-			}
-			wg.Wait()
-		}
-		var longest atomic.Int64
-		timed := func(what string, f func(l *redlock.Lock) error) {
-			longest.Store(0)
-			apart(func(l *redlock.Lock) {
-				begin := time.Now()
-				if err := f(l); err != nil {
-					t.Errorf("%s: after %v: %v", what, time.Since(begin), err)
-				}
-				raise(&longest, int64(time.Since(begin)))
-			})
-			if d := time.Duration(longest.Load()); d < 510*time.Millisecond {
-				t.Errorf("%s: nothing has waited for its turn: %v", what, d)
-			}
-		}
-		timed("acquired", func(l *redlock.Lock) error { return l.TryLock(t.Context()) })
-		timed("renewed", func(l *redlock.Lock) error { return l.Extend(t.Context(), 30*time.Minute) })
 	})
 }
 

@@ -3,8 +3,11 @@
 package redlock_test
 
 import (
+	"strings"
 	"testing"
+	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -31,4 +34,25 @@ func TestOneOfSeveralTryLocksAtOnceSucceeds(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Two clients have split the nodes and died. Their keys live for an hour, and nobody releases them.
+func TestWaiterBehindDeadContendersPollsRarely(t *testing.T) {
+	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
+		for i, c := range []string{"a", "b"} {
+			must.Succeed(t, w[i].Set("k", strings.Repeat(c, 40)))
+			w[i].SetTTL("k", time.Hour)
+		}
+		got := startWaiter(t, w.instance(t, redlock.Config{Expiry: time.Hour}).NewLock("k"))
+		time.Sleep(5 * time.Minute)
+		before := w.commands()
+		time.Sleep(10 * time.Minute)
+		if n := w.commands() - before; n > 500+w.looksIn(10*time.Minute) {
+			t.Errorf("%d commands in ten minutes", n)
+		}
+		for _, s := range w {
+			s.SetTTL("k", 30*time.Second)
+		}
+		awaitAcquired(t, got, 2*time.Minute)
+	})
 }

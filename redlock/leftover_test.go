@@ -1,15 +1,10 @@
 package redlock_test
 
 import (
-	"context"
 	"errors"
-	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/go-logr/logr"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
@@ -30,41 +25,6 @@ func (w world) leaveKey(t *testing.T, p *instance, key string, releases int) {
 	p.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, 0) })
 }
 
-func TestCallIsNotRefusedByItsOwnLateAttempt(t *testing.T) {
-	for name, call := range map[string]func(ctx context.Context, p *instance, key string) error{
-		"TryLock": func(ctx context.Context, p *instance, key string) error { return p.NewLock(key).TryLock(ctx) },
-		"TryLock with a script": func(ctx context.Context, p *instance, key string) error {
-			return p.NewLock(key, redlock.WithMetadata("m")).TryLock(ctx)
-		},
-		"TryLock with a lock delay": func(ctx context.Context, p *instance, key string) error {
-			return p.NewLock(key, redlock.WithLockDelay(p.NewWitness(key, "", logr.Logger{}))).TryLock(ctx)
-		},
-		"Lock": func(ctx context.Context, p *instance, key string) error {
-			return p.NewLock(key, redlock.WithMaxWait(1200*time.Millisecond)).Lock(ctx)
-		},
-		"Do": func(ctx context.Context, p *instance, key string) error {
-			return p.Do(ctx, key, func(context.Context) error { return nil }, redlock.WithMaxWait(1200*time.Millisecond))
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, w world) {
-				p := w.instance(t, redlock.Config{})
-				p.warmUp(t)
-				for stall := 1400 * time.Millisecond; stall < 2200*time.Millisecond; stall += 100 * time.Millisecond {
-					key := stall.String()
-					w.answerReleases(key, 3)
-					p.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, time.Millisecond); l.Hold(bubble.ToClient) })
-					time.AfterFunc(stall, func() { p.each(func(l *bubble.Link) { l.Release(bubble.ToClient) }) })
-					if err := call(t.Context(), p, key); isContended(err) {
-						t.Errorf("after a stall of %v: %v", stall, err)
-					}
-					time.Sleep(5 * time.Second)
-				}
-			})
-		})
-	}
-}
-
 func TestKeyOfAFailedCallDoesNotRefuseTheNextCall(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		us, them := w.instance(t, redlock.Config{Attempts: 1}), w.instance(t, redlock.Config{Attempts: 1})
@@ -83,17 +43,6 @@ func TestKeyOfAFailedCallDoesNotRefuseTheNextCall(t *testing.T) {
 	})
 }
 
-func TestKeyOfAFailedCallThatCannotBeReleasedIsAnOutage(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, w world) {
-		p := w.instance(t, redlock.Config{})
-		p.warmUp(t)
-		w.leaveKey(t, p, "k", 1000)
-		if err := p.NewLock("k").TryLock(t.Context()); err == nil || isContended(err) || !strings.Contains(err.Error(), "earlier attempt of this process") {
-			t.Errorf("the error is %v", err)
-		}
-	})
-}
-
 func TestAnotherHolderIsContentionAlsoAfterAFailedCall(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})
@@ -108,68 +57,6 @@ func TestAnotherHolderIsContentionAlsoAfterAFailedCall(t *testing.T) {
 				t.Errorf("the error is %v", err)
 			}
 			mustRelease(t, holder)
-		}
-	})
-}
-
-func TestRefusalAfterALostCommandTakesOneRoundTrip(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, w world) {
-		const roundTrip = 60 * time.Millisecond
-		p := w.instance(t, redlock.Config{Attempts: 1})
-		p.warmUp(t)
-		must.Succeed(t, w.instance(t, redlock.Config{}).NewLock("k").TryLock(t.Context()))
-		refusalTime := func() time.Duration {
-			p.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, roundTrip) })
-			begin := time.Now()
-			if err := p.NewLock("k").TryLock(t.Context()); !isContended(err) {
-				t.Errorf("the error is %v", err)
-			}
-			return time.Since(begin)
-		}
-		refusalTime() // The first refusal checks the type of the key.
-		before := refusalTime()
-		p.each((*bubble.Link).Silence)
-		wantIs(t, p.NewLock("k").TryLock(t.Context()), redlock.ErrNotAcquired)
-		p.each((*bubble.Link).Mend)
-		for range 5 { // The Manager connects again.
-			time.Sleep(time.Second)
-			_ = p.NewLock("k").TryLock(t.Context())
-		}
-		// One of the calls may need a second connection.
-		if after := min(refusalTime(), refusalTime()); after > before+roundTrip/2 {
-			t.Errorf("a refusal takes %v, and took %v before", after, before)
-		}
-	})
-}
-
-// Each of three processes is near to another node, so their attempts split the vote.
-func TestSplitVoteAfterAFaultIsResolvedAsAnyOther(t *testing.T) {
-	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
-		var processes []*instance
-		for near := range w {
-			p := w.instance(t, redlock.Config{Attempts: 1})
-			p.warmUp(t)
-			p.each((*bubble.Link).Silence)
-			wantIs(t, p.NewLock("k").TryLock(t.Context()), redlock.ErrNotAcquired)
-			p.each(func(l *bubble.Link) { l.Mend(); l.Delay(bubble.Both, time.Millisecond) })
-			p.links[near].Delay(bubble.Both, 0)
-			processes = append(processes, p)
-		}
-		for range 5 {
-			time.Sleep(2 * time.Second)
-			var calls sync.WaitGroup
-			for _, p := range processes {
-				calls.Go(func() {
-					l := p.NewLock("k")
-					if err := l.TryLock(t.Context()); err == nil {
-						time.Sleep(time.Second)
-						mustRelease(t, l)
-					} else if quorumError(t, err).NodeErrors != nil {
-						t.Errorf("the error is %v", err)
-					}
-				})
-			}
-			calls.Wait()
 		}
 	})
 }

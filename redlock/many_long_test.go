@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
@@ -42,6 +43,24 @@ func TestWaiterNoticesATTLThatChanged(t *testing.T) {
 					t.Errorf("acquired %v after its end", d)
 				}
 			})
+		})
+	}
+}
+
+func TestUnlockWaitsForAHealthyNodeThatIsFarther(t *testing.T) {
+	for _, farther := range []time.Duration{10 * time.Millisecond, 60 * time.Millisecond} {
+		inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
+			p := w.instance(t, redlock.Config{})
+			p.links[2].Delay(bubble.ToServer, farther)
+			for i := range 100 {
+				l := p.NewLock("k")
+				if i%2 == 1 {
+					l = p.NewLock("k", redlock.WithQuorumFencing("fence"))
+				}
+				must.Succeed(t, l.TryLock(t.Context()))
+				must.Succeed(t, l.Unlock(t.Context()))
+				w.wantFree(t, "k")
+			}
 		})
 	}
 }

@@ -56,24 +56,6 @@ func TestFailedMinorityDelaysUnlockOnlyAtFirst(t *testing.T) {
 	}
 }
 
-func TestUnlockWaitsForAHealthyNodeThatIsFarther(t *testing.T) {
-	for _, farther := range []time.Duration{10 * time.Millisecond, 60 * time.Millisecond} {
-		inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
-			p := w.instance(t, redlock.Config{})
-			p.links[2].Delay(bubble.ToServer, farther)
-			for i := range 100 {
-				l := p.NewLock("k")
-				if i%2 == 1 {
-					l = p.NewLock("k", redlock.WithQuorumFencing("fence"))
-				}
-				must.Succeed(t, l.TryLock(t.Context()))
-				must.Succeed(t, l.Unlock(t.Context()))
-				w.wantFree(t, "k")
-			}
-		})
-	}
-}
-
 // releaseErrors is an Observer that passes on the result of each release.
 type releaseErrors chan error
 

@@ -3,9 +3,11 @@
 package resourcelock_test
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/go-logr/logr/funcr"
@@ -68,4 +70,52 @@ func TestFollowersDoNotLogErrors(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFollowerWithFastHandoverLeadsAtTheEndOfTheTTL(t *testing.T) {
+	redisnodes.InBoth(t, func(t *testing.T, s servers) {
+		crashed(t, s, "crashed")
+		start := time.Now()
+		var cs []*candidate
+		for _, name := range []string{"a", "b", "c"} {
+			cs = append(cs, newCandidate(t, s.Manager(t), name, fast).run(t))
+			time.Sleep(300 * time.Millisecond)
+		}
+		led := func(c *candidate) bool { return len(c.epochs()) > 0 }
+		for !slices.ContainsFunc(cs, led) {
+			time.Sleep(time.Millisecond)
+			if time.Since(start) > leaseDuration+3*retryPeriod {
+				t.Fatal("nobody leads after the TTL")
+			}
+		}
+		d := time.Since(start)
+		if d < leaseDuration-time.Second || len(s) == 1 && d > leaseDuration+50*time.Millisecond {
+			t.Errorf("the first took over after %v", d)
+		}
+		time.Sleep(3 * retryPeriod)
+		leader := theLeader(t, cs...)
+		for _, c := range cs {
+			if got := c.elector.GetLeader(); got != leader.name {
+				t.Errorf("%s believes in %q, and %s leads", c.name, got, leader.name)
+			}
+		}
+	})
+}
+
+// The lease expired early and was acquired by another candidate. That can take the follower some minutes.
+func TestWaitingFollowerNoticesATakeoverWithoutARelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := redisnodes.Start(t, 1)
+		m := s.Manager(t)
+		a := newCandidate(t, m, "a", fast).run(t)
+		time.Sleep(time.Second)
+		f := newCandidate(t, s.Manager(t), "f", fast).run(t)
+		time.Sleep(3 * retryPeriod)
+		expireLease(s)
+		newCandidate(t, s.Manager(t), "b").run(t)
+		time.Sleep(6 * time.Minute)
+		if got := f.elector.GetLeader(); got != "b" {
+			t.Errorf("the follower reports %q; a has ended: %v", got, a.ended())
+		}
+	})
 }

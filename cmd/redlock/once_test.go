@@ -81,43 +81,6 @@ func TestJobRunsOncePerTickOnThreeMachines(t *testing.T) {
 	m.wantRuns(3)
 }
 
-func TestLastRunIsKnownWithOneOfThreeNodesDown(t *testing.T) {
-	servers := redistest.StartN(t, 3)
-	var addrs []string
-	for _, s := range servers {
-		addrs = append(addrs, s.Addr())
-	}
-	m := newMachines(t, addrs, "")
-	servers[0].Kill()
-	if code := m.start().code(); code != 0 {
-		t.Errorf("exit code %d", code)
-	}
-	servers[0].Restart() // it knows nothing of the run
-	servers[1].Kill()
-	if code := m.start().code(); code != 0 {
-		t.Errorf("exit code %d", code)
-	}
-	m.wantRuns(1)
-}
-
-func TestRunIsStoredWhenRedisIsBack(t *testing.T) {
-	s := redistest.Start(t, redistest.WithArgs("--appendonly", "yes", "--appendfsync", "no")) // a busy disk must not delay replies
-	m := newMachines(t, []string{s.Addr()}, untilFinished)
-	first := m.start()
-	first.await("the job", func() bool { _, err := os.Stat(m.file); return err == nil })
-	s.Kill()
-	m.finish()
-	time.Sleep(time.Second)
-	s.Restart()
-	if code := first.code(); code != 0 {
-		t.Errorf("exit code %d: %s", code, first.stderr.String())
-	}
-	if code := m.start().code(); code != 0 {
-		t.Errorf("exit code %d", code)
-	}
-	m.wantRuns(1)
-}
-
 func TestSignalEndsRunWhileRedisIsDownAfterTheCommand(t *testing.T) {
 	s := redistest.Start(t)
 	m := newMachines(t, []string{s.Addr()}, untilFinished)

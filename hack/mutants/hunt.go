@@ -46,7 +46,7 @@ var errNotBuilt = errors.New("it cannot be built")
 func run(ctx context.Context, dir, overlay, pkg string, tests ...string) (out []byte, err error) {
 	binary := filepath.Join(dir, "mutant.test")
 	// Without optimisation and symbols: building takes longer than the tests.
-	compile := exec.CommandContext(ctx, "go", "test", "-c", "-tags=long", "-vet=off", "-ldflags=-s -w",
+	compile := exec.CommandContext(ctx, "go", "test", "-c", "-tags=long,gate", "-vet=off", "-ldflags=-s -w",
 		"-gcflags="+module+"/...=-N -l -dwarf=false", "-overlay", overlay, "-o", binary, "./"+pkg)
 	if out, err := compile.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("%w: %w\n%s", errNotBuilt, err, out)
@@ -92,8 +92,8 @@ func checkTexts(chosen []mutant) error {
 	return errors.Join(stale...)
 }
 
-// checkTestIsInGate returns an error unless `make test` or `make test-long` runs the mutant's test. Together they run every file
-// that needs no other build tag than long, and builds both with and without the race detector.
+// checkTestIsInGate returns an error unless `make test` or `make test-long PART=core` runs the mutant's test. Together they
+// run every file that builds with the tags long and gate, both with and without the race detector.
 func (m mutant) checkTestIsInGate() error {
 	pkg, test, _ := strings.Cut(m.by, ".")
 	files, _ := filepath.Glob(pkg + "/*_test.go")
@@ -104,7 +104,7 @@ func (m mutant) checkTestIsInGate() error {
 	if i < 0 {
 		return fmt.Errorf("%q: there is no test %s", m.name, m.by)
 	}
-	if !buildsWith(files[i], "long") || !buildsWith(files[i], "long", "race") {
+	if !buildsWith(files[i], "long", "gate") || !buildsWith(files[i], "long", "gate", "race") {
 		return fmt.Errorf("%q: the build tags of %s keep %s out of the gate", m.name, files[i], test)
 	}
 	return nil
