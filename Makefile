@@ -20,12 +20,12 @@ TAGS := long,model,envtest,kind,kubelet,chaos,soak,servers,kvrocks,compat,tutori
 # The slowest of the long tests have the constraint !gate.
 LONG_TAGS := $(if $(filter core,$(PART)),long gate,long)
 # `make test` runs the packages of the product, and `make test-long` all others.
-SUITES  = $(shell GOWORK=off $(GO) list ./test/... ./hack/... ./internal/testkit/...)
+SUITES  = $(shell GOWORK=off $(GO) list -tags '$(LONG_TAGS)' ./test/... ./examples/... ./hack/... ./internal/testkit/...)
 # The slowest come first, so that none of them runs alone at the end.
 SLOWEST := $(addprefix github.com/ndyakov/go-redlock/,redlock cmd/redlock resourcelock election cronjob)
 PRODUCT = $(SLOWEST) $(filter-out $(SLOWEST) $(SUITES),$(shell GOWORK=off $(GO) list ./...))
 # Many tests wait, so more packages run than there are cores.
-USUAL := -vet=off -shuffle=on -timeout 15m -p 4
+USUAL := -vet=off -shuffle=on -timeout 15m -p 6
 # The Lua interpreter of miniredis shares nothing between goroutines, and with the race detector it would take most of the time.
 RACE := -race -gcflags=github.com/yuin/gopher-lua/...=-race=false
 # Since Go 1.27 the race detector misses the allocations of such a package, and then reports false races. This switch restores the former
@@ -59,9 +59,9 @@ test: redis-server c-compiler ## the quick tests of every product package, with 
 	@set -e; for module in $(filter integrations/%,$(NESTED)); do $(GO) -C $$module test $(USUAL) $(RACE) $(TESTFLAGS) ./...; done
 
 .PHONY: test-long
-test-long: redis-server prometheus sqlite3 interpreters tini systemd-analyze ## the tests with the build tag long, which need other programs or much time, and the suites in test/ (PART=core: without the slowest)
+test-long: redis-server prometheus sqlite3 interpreters tini systemd-analyze ## the tests with the build tag long, which need other programs or much time, the examples, and the suites in test/ (PART=core: without the slowest)
 	@GO="$(GO)" hack/test-long.sh -tags '$(LONG_TAGS)' $(USUAL) $(TESTFLAGS)
-	$(GO) test -tags '$(LONG_TAGS)' $(USUAL) -p 2 $(TESTFLAGS) $(SUITES)
+	$(GO) test -tags '$(LONG_TAGS)' $(USUAL) -p 3 $(TESTFLAGS) $(SUITES)
 	$(GO) -C examples/cron test $(USUAL) $(TESTFLAGS) ./...
 
 # The race detector slows the simulations severalfold, so they get more time. test-servers runs test/clients with it.

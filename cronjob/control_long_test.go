@@ -152,3 +152,83 @@ func TestLossOfDataKeepsATriggerOnlyIfItWaits(t *testing.T) {
 		})
 	}
 }
+
+// suspenders are the two ways to suspend a job.
+var suspenders = map[string]func(w *world, job *Job, suspend bool, replicas ...*replica){
+	"by request": func(w *world, _ *Job, suspend bool, replicas ...*replica) {
+		if operator := w.start(0).scheduler; suspend {
+			w.must(operator.Suspend)
+		} else {
+			w.must(operator.Resume)
+		}
+	},
+	"by field": func(w *world, job *Job, suspend bool, replicas ...*replica) {
+		job.Suspend = suspend
+		setOn(w.t, *job, replicas...)
+		time.Sleep(100 * time.Millisecond)
+	},
+}
+
+func TestSuspensionOutlivesAllReplicas(t *testing.T) {
+	for name, suspend := range suspenders {
+		t.Run(name, func(t *testing.T) {
+			inBothModes(t, func(t *testing.T, w *world) {
+				job := w.job(Every(time.Hour), 0)
+				r := w.start(0, job)
+				suspend(w, &job, true, r)
+				r.stop()
+				w.sleepUntil(130 * time.Minute)
+				r = w.start(0, job)
+				w.sleepUntil(140 * time.Minute)
+				r.stop()
+				w.sleepUntil(250 * time.Minute)
+				suspend(w, &job, false)
+				w.start(0, job)
+				w.sleepUntil(310 * time.Minute)
+				if w.wantRuns(time.Hour, 5); w.hasLogged("error") {
+					t.Errorf("an error is logged: %s", &w.log)
+				}
+			})
+		})
+	}
+}
+
+func TestSuspensionOutlivesALossOfData(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		r := w.start(0, w.job(hourly, 0))
+		w.must(r.scheduler.Suspend)
+		for _, s := range w.servers {
+			s.FlushAll()
+		}
+		w.sleepUntil(70 * time.Minute)
+		r.stop()
+		r = w.start(0, w.job(hourly, 0))
+		w.sleepUntil(130 * time.Minute)
+		w.must(r.scheduler.Resume)
+		w.sleepUntil(190 * time.Minute)
+		w.wantRuns(time.Hour, 3)
+	})
+}
+
+func TestRequestsToAFormerJobDoNotCount(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(hourly, 0)
+		r := w.start(0, job)
+		w.sleepUntil(61 * time.Minute)
+		r.scheduler.Remove("job")
+		w.must(r.scheduler.Suspend)
+		w.must(r.scheduler.Trigger)
+		job.Since = time.Now()
+		setOn(t, job, r)
+		time.Sleep(time.Second)
+		if s := r.status(t); s.Suspended || s.Triggered || len(s.Runs) != 0 {
+			t.Errorf("the status is %+v", s)
+		}
+		w.sleepUntil(121 * time.Minute)
+		w.must(r.scheduler.Suspend)
+		w.sleepUntil(181 * time.Minute)
+		if w.wantRuns(time.Hour, 1, 2); len(r.status(t).Runs) != 1 {
+			t.Errorf("the runs are %+v", r.status(t).Runs)
+		}
+	})
+}

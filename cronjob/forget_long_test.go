@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 )
 
@@ -58,4 +59,25 @@ func testForgetWithLateNode(t *testing.T, w *world, late time.Duration) {
 	if w.wantRuns(time.Hour, 1, 3); len(r.status(t).Runs) != 1 || w.hasLogged("error") {
 		t.Errorf("the job has a past: %+v\n%s", r.status(t), &w.log)
 	}
+}
+
+func TestReplicaThatLagsDoesNotGoOnWithAForgottenJob(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(hourly, 0)
+		job.Since = w.midnight
+		a, lagging := w.start(0, job), w.start(time.Second, job)
+		w.sleepUntil(65 * time.Minute)
+		w.must(a.scheduler.Forget)
+		setOn(t, job, lagging) // its reconciler is woken, and still finds the resource
+		w.sleepUntil(330 * time.Minute)
+		w.wantProblem(lagging, runs.ReasonForgotten, "another replica has forgotten the job")
+		if w.wantRuns(time.Hour, 1); !a.lastRun(t).IsEmpty() || w.hasLogged("error") {
+			t.Errorf("the record is %+v\n%s", a.lastRun(t), &w.log)
+		}
+
+		job.Since = time.Now()
+		setOn(t, job, lagging)
+		w.sleepUntil(361 * time.Minute)
+		w.wantRuns(time.Hour, 1, 6)
+	})
 }

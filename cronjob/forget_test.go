@@ -4,8 +4,6 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/ndyakov/go-redlock/internal/runs"
 )
 
 // wantOnlyLastingKeys checks the keys that Forget has left. It needs only a majority, so a late node may keep more.
@@ -31,27 +29,6 @@ func TestLastReplicaToForgetAJobRemovesWhatItHasStoredAgain(t *testing.T) {
 		time.Sleep(time.Second)
 		w.wantRuns(time.Hour, 1)
 		w.wantOnlyLastingKeys()
-	})
-}
-
-func TestReplicaThatLagsDoesNotGoOnWithAForgottenJob(t *testing.T) {
-	inBothModes(t, func(t *testing.T, w *world) {
-		job := w.job(hourly, 0)
-		job.Since = w.midnight
-		a, lagging := w.start(0, job), w.start(time.Second, job)
-		w.sleepUntil(65 * time.Minute)
-		w.must(a.scheduler.Forget)
-		setOn(t, job, lagging) // its reconciler is woken, and still finds the resource
-		w.sleepUntil(330 * time.Minute)
-		w.wantProblem(lagging, runs.ReasonForgotten, "another replica has forgotten the job")
-		if w.wantRuns(time.Hour, 1); !a.lastRun(t).IsEmpty() || w.hasLogged("error") {
-			t.Errorf("the record is %+v\n%s", a.lastRun(t), &w.log)
-		}
-
-		job.Since = time.Now()
-		setOn(t, job, lagging)
-		w.sleepUntil(361 * time.Minute)
-		w.wantRuns(time.Hour, 1, 6)
 	})
 }
 

@@ -1,41 +1,72 @@
-//go:build long && !gate
+//go:build (long || !race) && !gate
 
 package cronjob
 
 import (
-	"flag"
 	"fmt"
-	"math/rand/v2"
 	"testing"
 	"time"
-
-	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 )
 
-var zoneSeeds = flag.Int("zones.seeds", 4, "how many pairs of replicas TestReplicasInTwoZonesAgreeHoweverTheyStart draws")
-
-func TestReplicasInTwoZonesAgreeHoweverTheyStart(t *testing.T) {
-	for seed := range *zoneSeeds {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+func TestChangedScheduleBeginsWithItsDeployment(t *testing.T) {
+	for deployed, want := range map[time.Duration][]time.Duration{
+		5 * time.Hour:                {3, 9, 24 + 9},
+		9*time.Hour + 30*time.Minute: {3, 24 + 9},
+		14 * time.Hour:               {3, 24 + 9},
+	} {
+		t.Run(fmt.Sprint(deployed), func(t *testing.T) {
 			inBothModes(t, func(t *testing.T, w *world) {
-				random := rand.New(rand.NewPCG(uint64(seed), 0))
-				draw := func(from ...time.Duration) time.Duration { return from[random.IntN(len(from))] }
-				gap := draw(0, time.Microsecond, time.Second, 10*time.Second)
-				ahead := -gap // Both clocks show the same time at the start.
-				if seed%4 >= 2 {
-					ahead = draw(-5*time.Second, 0, 5*time.Second)
+				old := w.start(0, w.dailyJob(3, time.UTC))
+				w.sleepUntil(deployed)
+				w.start(0, w.dailyJob(9, time.UTC))
+				time.Sleep(time.Minute)
+				old.stop()
+				w.sleepUntil(48 * time.Hour)
+				if w.wantRuns(time.Hour, want...); w.hasLogged("missed") {
+					t.Error("ticks of the new schedule count as missed before it existed")
 				}
+			})
+		})
+	}
+}
 
-				job := w.job(daily(3), draw(0, time.Second, 2*time.Minute))
-				job.TimeZone = zonesAnHourApart[seed%2]
-				first := w.start(0, job)
-				time.Sleep(gap)
-				job.TimeZone = zonesAnHourApart[1-seed%2]
-				second := w.start(ahead, job)
-				for _, r := range []*replica{first, second} {
-					r.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, draw(0, time.Millisecond, 5*time.Millisecond)) })
+func TestReplicasInDifferentZonesRunOnceADayAndSaySo(t *testing.T) {
+	utc, cet := time.UTC, time.FixedZone("CET", 3600)
+	for _, c := range []struct {
+		older, newer *time.Location
+		hour         time.Duration
+	}{{utc, cet, 2}, {cet, utc, 3}} {
+		t.Run(c.newer.String(), func(t *testing.T) {
+			inBothModes(t, func(t *testing.T, w *world) {
+				w.start(0, w.dailyJob(3, c.older))
+				time.Sleep(time.Second)
+				w.start(0, w.dailyJob(3, c.newer))
+				w.sleepUntil(52 * time.Hour)
+				w.wantRuns(time.Hour, c.hour, 24+c.hour, 48+c.hour)
+				if !w.hasLogged(fmt.Sprintf(`"theirZone"=%q`, c.newer)) || !w.hasLogged(fmt.Sprintf(`"ownZone"=%q`, c.older)) {
+					t.Error("the log does not name both zones")
 				}
-				w.wantOneZone(first, 3)
+			})
+		})
+	}
+}
+
+func TestTicksRunAgainWhenANewScheduleIsRolledBack(t *testing.T) {
+	// The canary is there from 0:30 until then. The last of these times is just before a tick.
+	for _, gone := range []time.Duration{31 * time.Minute, 150 * time.Minute, 3*time.Hour - time.Second} {
+		t.Run(fmt.Sprint(gone), func(t *testing.T) {
+			inBothModes(t, func(t *testing.T, w *world) {
+				r := w.start(0, w.job(hourly, 0))
+				w.start(time.Second, w.job(hourly, 0))
+				w.sleepUntil(30 * time.Minute)
+				canary := w.start(0, w.dailyJob(23, time.UTC))
+				w.sleepUntil(gone)
+				canary.crash()
+				w.sleepUntil(12*time.Hour + time.Minute)
+				w.wantRuns(time.Hour, []time.Duration{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12}[gone/time.Hour:]...)
+				if !w.hasLogged("No replica has the newer schedule any more") || w.hasLogged("missed") || r.status(t).Problem != "" {
+					t.Errorf("the status is %+v\n%s", r.status(t), &w.log)
+				}
 			})
 		})
 	}

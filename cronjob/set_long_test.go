@@ -4,12 +4,14 @@ package cronjob
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/runs"
+	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 )
 
 func TestNewJobWithAnOldNameHasNoPast(t *testing.T) {
@@ -135,5 +137,82 @@ func TestEditDuringARunOutlivesACrash(t *testing.T) {
 		w.start(0, job)
 		w.sleepUntil(100 * time.Minute)
 		w.wantRuns(time.Minute, 60, 60, 90)
+	})
+}
+
+func TestEditThatReachesAReplicaLateIsNoError(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		replicas := []*replica{w.start(0, w.job(hourly, 0)), w.start(0, w.job(hourly, 0))}
+		for _, r := range replicas {
+			time.Sleep(time.Second)
+			setOn(t, w.job(aligned(90*time.Minute), 0), r)
+		}
+		w.sleepUntil(100 * time.Minute)
+		if w.wantRuns(time.Minute, 90); w.hasLogged("error") {
+			t.Errorf("an error is logged: %s", &w.log)
+		}
+	})
+}
+
+func TestReplicaThatStillHasTheFormerJobDoesNotStoreItAgain(t *testing.T) { // each write would wake the other one, without end
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(hourly, 0)
+		a, b := w.start(0, job), w.start(0, job)
+		w.sleepUntil(70 * time.Minute)
+		for _, r := range []*replica{a, b} {
+			r.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, time.Millisecond) })
+		}
+		before := a.changes.Load()
+		job.Since = time.Now()
+		setOn(t, job, a)
+		time.Sleep(time.Second)
+		if n, s := a.changes.Load()-before, b.status(t); n > 5 || len(s.Runs) != 0 {
+			t.Errorf("after %d changes the status is %+v", n, s)
+		}
+		w.sleepUntil(130 * time.Minute)
+		if w.wantRuns(time.Hour, 1, 2); len(a.status(t).Runs) != 1 || w.hasLogged("error") {
+			t.Errorf("the status is %+v\n%s", a.status(t), &w.log)
+		}
+	})
+}
+
+func TestFailedRunIsRetriedUnderItsTickOnAnyReplica(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		job := w.job(hourly, 0)
+		job.Retries, job.RetryDelay, job.BackoffLimit = 3, 10*time.Minute, 1
+		note, starts := job.Run, make(chan time.Duration, 100)
+		job.Run = func(ctx context.Context, tick time.Time, fence uint64) error {
+			starts <- time.Since(w.midnight).Round(time.Minute) / time.Minute
+			if _ = note(ctx, tick, fence); tick.Sub(w.midnight) == 2*time.Hour && len(starts) > 4 {
+				return nil
+			}
+			return errors.New("not yet")
+		}
+		first := w.start(0, job)
+		w.start(-time.Second, job)
+		w.sleepUntil(65 * time.Minute)
+		first.stop()
+		w.sleepUntil(179 * time.Minute)
+		w.wantRuns(time.Hour, 1, 1, 1, 2, 2) // the next tick comes before the third retry
+		for _, want := range []time.Duration{60, 70, 90, 120, 130} {
+			if got := <-starts; got != want {
+				t.Errorf("a run begins at minute %d, want %d", got, want)
+			}
+		}
+	})
+}
+
+func TestTickOfAnEditRunsLateThoughTheJobIsSetAgainAfterIt(t *testing.T) {
+	inBothModes(t, func(t *testing.T, w *world) {
+		w.leaseDuration = longLease
+		r := w.start(0, w.job(hourly, 45*time.Minute))
+		for _, at := range []time.Duration{65, 95} {
+			w.sleepUntil(at * time.Minute)
+			setOn(t, w.job(aligned(90*time.Minute), 0), r)
+		}
+		w.sleepUntil(170 * time.Minute)
+		if w.wantRuns(time.Minute, 60, 90); w.hasLogged("error") {
+			t.Errorf("an error is logged: %s", &w.log)
+		}
 	})
 }

@@ -121,3 +121,21 @@ func TestFollowerOfEqualRankReadsOncePerLeaseDuration(t *testing.T) {
 		t.Errorf("Redis executes %d commands without a priority, and %d with the same one", plain, ranked)
 	}
 }
+
+func TestOutageThatAllShareMovesNothing(t *testing.T) {
+	inContest(t, func(c contest) {
+		var first, second atomic.Bool
+		c.join("leader", 0, unless(&first))
+		time.Sleep(defaultRetry / 2)
+		c.join("follower", 0, unless(&second))
+		first.Store(true) // The leader is the first to notice the failure, and the last to notice its end.
+		time.Sleep(2 * defaultRetry)
+		second.Store(true)
+		time.Sleep(time.Minute)
+		second.Store(false)
+		time.Sleep(2 * defaultRetry)
+		first.Store(false)
+		time.Sleep(time.Minute)
+		c.wantLeaders("leader")
+	})
+}

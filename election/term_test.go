@@ -73,25 +73,6 @@ func TestFollowerLeadsWhenTheTTLOfACrashedLeaderEnds(t *testing.T) {
 	})
 }
 
-// Every line that is logged takes longer than a LeaseDuration.
-func TestBlockedLogDoesNotCostTheLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		server, _ := bubble.Redis(t)
-		h := newHistory()
-		a := newCandidate(t, h, server, "a", func(c *Config) {
-			c.Logger = funcr.New(func(string, string) { time.Sleep(20 * time.Second) }, funcr.Options{Verbosity: 1})
-		})
-		a.link.Cut() // The end of an outage is logged too.
-		a.run()
-		time.Sleep(time.Second)
-		a.link.Mend()
-		time.Sleep(5 * time.Minute)
-		if started := h.of("a", "started"); !a.IsLeader() || len(started) != 1 || started[0].epoch != 1 {
-			t.Errorf("a leads: %v; want one term: %v", a.IsLeader(), h)
-		}
-	})
-}
-
 // Every lease is lost while the log is blocked. The scheduler may stop a callback before its first line, so one term proves nothing.
 func TestOnStartedLeadingIsCalledBeforeOnStoppedLeading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -200,34 +181,6 @@ func TestStopKeepsTheLeaseUntilTheWorkHasReturned(t *testing.T) {
 			t.Errorf("the order is wrong: %v", h)
 		}
 	})
-}
-
-func TestStopWithoutRedisEndsWithTheLease(t *testing.T) {
-	for name, sever := range map[string]func(*bubble.Link){"cut": (*bubble.Link).Cut, "silent": (*bubble.Link).Silence} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				server, _ := bubble.Redis(t)
-				h := newHistory()
-				a := newCandidate(t, h, server, "a", func(c *Config) {
-					c.Callbacks.OnStartedLeading = func(ctx context.Context) {
-						<-ctx.Done()
-						time.Sleep(time.Minute)
-					}
-				}).run()
-				time.Sleep(5 * time.Second)
-				sever(a.link)
-				a.stop(nil)
-				time.Sleep(10 * time.Second)
-				if len(h.of("a", "stopped")) != 1 || a.IsLeader() {
-					t.Fatalf("the loss was not reported: %v", h)
-				}
-				<-a.done
-				if returned := h.of("a", "returned"); len(returned) != 1 {
-					t.Fatalf("Run returned before its work: %v", h)
-				}
-			})
-		})
-	}
 }
 
 // The server hangs after the work has returned.

@@ -9,7 +9,7 @@ suite=${SUITE:-envtest}
 
 # core_tests: a pattern for the basic tests of fencing, the manifests, the API server in memory, and one outage of each store.
 core_tests() {
-	sed -nE 's/^func (Test[A-Za-z0-9_]*)\(.*/^\1$/p' test/envtest/{fence,fence_client,fence_former,fence_parity,elector,manifests*,leaseserver,outage}_test.go |
+	sed -nE 's/^func (Test[A-Za-z0-9_]*)\(.*/^\1$/p' test/envtest/{fence,fence_client,fence_former,elector,manifests*,leaseserver,outage}_test.go |
 		paste -sd '|' -
 }
 

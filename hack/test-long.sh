@@ -7,8 +7,8 @@ long='^//go:build .*\blong\b'
 # tests_in FILES: a pattern for their tests.
 tests_in() { echo "^($(xargs sed -nE 's/^func ((Test|Example|Fuzz)[A-Za-z0-9_]*)\(.*/\1/p' <<<"$1" | paste -sd '|' -))\$"; }
 
-# The Makefile runs the suites and the test kit whole.
-files=$(grep -rlE --include='*_test.go' --exclude-dir={test,hack,testkit} "$long" .)
+# The Makefile runs the suites, the examples and the test kit whole.
+files=$(grep -rlE --include='*_test.go' --exclude-dir={test,examples,hack,testkit} "$long" .)
 packages=$(sed 's|/[^/]*$||' <<<"$files" | sort -u)
 # `make test` has run these on one node.
 jobs=$(tests_in "$(grep -LE "$long" cronjob/*_test.go)")

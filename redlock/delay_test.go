@@ -59,29 +59,6 @@ func TestVolatileTokensGrowWhenNobodyRemembersThem(t *testing.T) {
 	})
 }
 
-// A Lock without the option stands for a process that knows no lock delay.
-func TestLockDelaySlowsNoFirstLeaseHandoverOrTakeover(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, w world) {
-		var wait time.Duration
-		for i, step := range strings.Fields("release plain-release expire release expire plain-expire release") {
-			m := w.instance(t, redlock.Config{}).Manager
-			l, _ := delayed(m)
-			if strings.HasPrefix(step, "plain") {
-				l = m.NewLock("k", redlock.WithQuorumFencing("counter"))
-			}
-			wantLockAfter(t, l, wait)
-			if l.FencingToken() != uint64(i+1) {
-				t.Errorf("lease %d has token %d", i+1, l.FencingToken())
-			}
-			if wait = 30 * time.Second; strings.HasSuffix(step, "release") {
-				mustRelease(t, l)
-				wait = 0
-			}
-			must.Succeed(t, m.Close())
-		}
-	})
-}
-
 func TestLateUnlockDoesNotEndTheDelayOfTheNextHolder(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		m := w.instance(t, redlock.Config{}).Manager

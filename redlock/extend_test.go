@@ -3,7 +3,6 @@ package redlock_test
 import (
 	"context"
 	"errors"
-	"strings"
 	"testing"
 	"time"
 
@@ -257,37 +256,4 @@ func TestShortenedRenewalIntervalIsKept(t *testing.T) {
 			t.Errorf("%d commands within a minute, want those of a renewal every 20s", n)
 		}
 	})
-}
-
-// Each error takes 50ms, so some of these limits end a renewal during an attempt, and others between two attempts.
-func TestInterruptedRenewalReportsTheErrorOfRedis(t *testing.T) {
-	for name, limits := range map[string]func(time.Duration) (timeout, renewDeadline time.Duration){
-		"the context ends":          func(limit time.Duration) (_, _ time.Duration) { return limit, 9 * time.Second },
-		"the renew deadline passes": func(limit time.Duration) (_, _ time.Duration) { return time.Minute, limit },
-	} {
-		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, w world) {
-				p := w.instance(t, redlock.Config{RetryDelay: 10 * time.Millisecond})
-				answer := func(delay time.Duration, failure string) {
-					p.answerAfter(delay)
-					for _, s := range w {
-						s.SetError(failure)
-					}
-				}
-				for limit := 300 * time.Millisecond; limit < 400*time.Millisecond; limit += 10 * time.Millisecond {
-					timeout, renewDeadline := limits(limit)
-					l := p.NewLock(limit.String(), redlock.WithRenewDeadline(renewDeadline))
-					must.Succeed(t, l.TryLock(t.Context()))
-					answer(50*time.Millisecond, "OOM command not allowed")
-					ctx, cancel := context.WithTimeout(t.Context(), timeout)
-					if err := l.Extend(ctx, 30*time.Second); err == nil || !strings.Contains(err.Error(), "OOM") {
-						t.Errorf("after %v, the error is %v", limit, err)
-					}
-					cancel()
-					answer(0, "")
-					time.Sleep(time.Second)
-				}
-			})
-		})
-	}
 }

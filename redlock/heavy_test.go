@@ -9,9 +9,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -114,4 +116,71 @@ func TestQuorumTokensGrowWhenClocksJump(t *testing.T) {
 	if acquired < 10*seeds {
 		t.Errorf("only %d acquisitions", acquired)
 	}
+}
+
+// What was sent before an outage is undone together when the node answers again.
+func TestThousandsOfLateLeasesAreReleasedTogether(t *testing.T) {
+	t.Parallel()
+	inVirtualTimeOn(t, 1, func(t *testing.T, w world) {
+		p := w.instance(t, redlock.Config{Attempts: 1, Expiry: 5 * time.Minute})
+		p.warmUp(t)
+		p.links[0].Delay(bubble.Both, 5*time.Millisecond)
+		p.links[0].Hold(bubble.ToServer)
+		for _, err := range tryAll(t, p.locks(5000)) {
+			wantIs(t, err, redlock.ErrNotAcquired)
+		}
+		time.Sleep(10 * time.Second)
+		p.links[0].Release(bubble.ToServer)
+		time.Sleep(10 * time.Millisecond)
+		synctest.Wait()
+		if n := len(w[0].Keys()); n < 400 { // how many depends on how the attempts fell into batches
+			t.Fatalf("only %d late leases", n)
+		}
+		time.Sleep(2 * time.Second) // 200 round trips
+		if n := len(w[0].Keys()); n > 0 {
+			t.Errorf("%d keys are left after 2s", n)
+		}
+	})
+}
+
+// Fifteen hundred Locks wait for one key, and do not slow down other leases.
+func TestManyWaitersForOneKey(t *testing.T) {
+	t.Parallel()
+	inVirtualTime(t, func(t *testing.T, w world) {
+		const crowd = 1500
+		p := w.instance(t, redlock.Config{Expiry: 3 * time.Second})
+		p.each(func(l *bubble.Link) { l.Delay(bubble.Both, time.Millisecond) })
+		renewed := p.NewLock("renewed", redlock.WithAutoRenew(time.Second))
+		must.Succeed(t, renewed.TryLock(t.Context()))
+		holder := p.NewLock("k", redlock.WithAutoRenew(time.Second))
+		must.Succeed(t, holder.TryLock(t.Context()))
+
+		acquired := make(chan *redlock.Lock)
+		for range crowd {
+			async(t, func() {
+				l := p.NewLock("k")
+				must.Succeed(t, l.Lock(t.Context()))
+				acquired <- l
+			})
+		}
+		time.Sleep(time.Minute)
+		if !renewed.Held() || !holder.Held() {
+			t.Fatal("a lease is lost")
+		}
+		other := p.NewLock("other")
+		begin := time.Now()
+		must.Succeed(t, other.Lock(t.Context()))
+		mustRelease(t, other)
+		if d := time.Since(begin); d > 100*time.Millisecond {
+			t.Errorf("another key took %v", d)
+		}
+		before := w.commands()
+		mustRelease(t, holder)
+		for range crowd {
+			mustRelease(t, <-acquired)
+		}
+		if n := (w.commands() - before) / crowd / len(w); n > 12 {
+			t.Errorf("%d commands for each handover, on each server", n)
+		}
+	})
 }

@@ -25,24 +25,6 @@ func (w world) leaveKey(t *testing.T, p *instance, key string, releases int) {
 	p.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, 0) })
 }
 
-func TestKeyOfAFailedCallDoesNotRefuseTheNextCall(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T, w world) {
-		us, them := w.instance(t, redlock.Config{Attempts: 1}), w.instance(t, redlock.Config{Attempts: 1})
-		us.warmUp(t)
-		l := us.NewLock("k")
-		must.Succeed(t, l.TryLock(t.Context()))
-		synctest.Wait()
-		w.answerReleases("k", 3)
-		wantIs(t, l.Unlock(t.Context()), redlock.ErrLockLost)
-		if err := them.NewLock("k").TryLock(t.Context()); !isContended(err) {
-			t.Fatalf("another process gets %v", err)
-		}
-		us.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, time.Millisecond) })
-		must.Succeed(t, l.TryLock(t.Context()))
-		mustRelease(t, l)
-	})
-}
-
 func TestAnotherHolderIsContentionAlsoAfterAFailedCall(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {
 		p := w.instance(t, redlock.Config{})

@@ -3,6 +3,7 @@
 package redlock_test
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -61,6 +62,45 @@ func TestUnlockWaitsForAHealthyNodeThatIsFarther(t *testing.T) {
 				must.Succeed(t, l.Unlock(t.Context()))
 				w.wantFree(t, "k")
 			}
+		})
+	}
+}
+
+// If one of three nodes refuses, does not answer, or answers too late, Unlock names it. It waits for that node only until this is known.
+func TestFailedMinorityDelaysUnlockOnlyAtFirst(t *testing.T) {
+	const timeout = 500 * time.Millisecond
+	for name, fail := range map[string]func(*bubble.Link){
+		"refusing": (*bubble.Link).Cut,
+		"silent":   (*bubble.Link).Silence,
+		"slow":     func(l *bubble.Link) { l.Delay(bubble.ToClient, timeout+100*time.Millisecond) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
+				p := w.instance(t, redlock.Config{OperationTimeout: timeout})
+				p.each(func(l *bubble.Link) { l.Delay(bubble.Both, time.Millisecond) })
+				fail(p.links[1])
+				var unlocking time.Duration
+				for range 20 {
+					l := p.NewLock("k")
+					begin := time.Now()
+					must.Succeed(t, l.TryLock(t.Context()))
+					locked := time.Now()
+					var q *redlock.QuorumError
+					if err := l.Unlock(t.Context()); !errors.As(err, &q) || q.Unwrap() != nil || len(q.NodeErrors) != 1 || q.NodeErrors[1] == nil {
+						t.Fatalf("error is %v, want one that names node 1", err)
+					}
+					if took := locked.Sub(begin); took > 20*time.Millisecond {
+						t.Errorf("TryLock took %v", took)
+					}
+					unlocking += time.Since(locked)
+					time.Sleep(200 * time.Millisecond)
+				}
+				if unlocking > timeout+100*time.Millisecond {
+					t.Errorf("20 calls of Unlock took %v", unlocking)
+				}
+				p.links[1].Mend()
+				time.Sleep(5 * time.Second)
+			})
 		})
 	}
 }

@@ -43,3 +43,18 @@ func TestFiftyTryLocksAtOnce(t *testing.T) {
 		w.wantFree(t, "k")
 	})
 }
+
+func TestLockContinuesWhenTheNodesAreBack(t *testing.T) {
+	for name, sever := range severed {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, w world) {
+				p := w.instance(t, redlock.Config{})
+				p.each(sever)
+				got := startWaiter(t, p.NewLock("k"))
+				time.Sleep(10 * time.Second)
+				p.each(restore)
+				awaitAcquired(t, got, 2*time.Second)
+			})
+		})
+	}
+}

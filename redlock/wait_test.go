@@ -276,21 +276,6 @@ func TestLockOnUnreachableNodesEndsWithItsContext(t *testing.T) {
 	}
 }
 
-func TestLockContinuesWhenTheNodesAreBack(t *testing.T) {
-	for name, sever := range severed {
-		t.Run(name, func(t *testing.T) {
-			inVirtualTime(t, func(t *testing.T, w world) {
-				p := w.instance(t, redlock.Config{})
-				p.each(sever)
-				got := startWaiter(t, p.NewLock("k"))
-				time.Sleep(10 * time.Second)
-				p.each(restore)
-				awaitAcquired(t, got, 2*time.Second)
-			})
-		})
-	}
-}
-
 // A Node may implement only SetNX and Eval. Its waiters cannot subscribe.
 func TestWaiterOverABasicNodePollsEveryRetryDelay(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, w world) {

@@ -3,6 +3,7 @@
 package redlock_test
 
 import (
+	"context"
 	"log/slog"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/internal/testkit/defaultlog"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/redlock"
 )
 
@@ -45,4 +47,28 @@ func TestWaitersWarnOfAnOutageOnceAMinute(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestContentionAndADeadMinorityLogNothing(t *testing.T) {
+	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
+		log := defaultlog.Record(t)
+		holder := w.instance(t, redlock.Config{}).NewLock("k", redlock.WithAutoRenew(10*time.Second))
+		must.Succeed(t, holder.TryLock(t.Context()))
+		p := w.instance(t, redlock.Config{})
+		p.links[0].Cut()
+		_, _ = concurrently(10, func() error { return p.Do(t.Context(), "k", doNothing, redlock.WithMaxWait(time.Minute)) })
+		mustRelease(t, holder)
+		errs, _ := concurrently(60, func() error {
+			return p.Do(t.Context(), "k", func(context.Context) error {
+				time.Sleep(time.Second)
+				return nil
+			})
+		})
+		for _, err := range errs {
+			must.Succeed(t, err)
+		}
+		log.Want(0, "")
+		p.links[0].Mend()
+		time.Sleep(5 * time.Second)
+	})
 }

@@ -3,6 +3,8 @@
 package main
 
 import (
+	"encoding/json"
+	"maps"
 	"strings"
 	"testing"
 
@@ -41,4 +43,33 @@ func TestDoctorOffersNoAddressTTLForSentinel(t *testing.T) {
 	d := redistest.StartSentinel(t)
 	address := "redis-sentinel://" + strings.Join(d.Addrs(), ",") + "?master_name=" + d.Name()
 	wantNone(t, examine(t, []string{"--redis", address, "--volatile"}, 0, "it has one replica", "Remaining risk"), "--address-ttl")
+}
+
+// withTwoReplicas returns the traits of a service that reports two replicas.
+func withTwoReplicas(traits redistest.Traits) redistest.Traits {
+	info := map[string]string{"connected_slaves": "2"}
+	maps.Copy(info, traits.Info)
+	traits.Info = info
+	return traits
+}
+
+// followAdvice runs doctor with the line that it prints for args, and fails the test unless that leaves no finding.
+func followAdvice(t *testing.T, args []string, wantFlags string, more ...string) {
+	t.Helper()
+	var report struct{ Setup struct{ Flags string } }
+	must.Succeed(t, json.Unmarshal([]byte(examine(t, append(append(args, more...), "-o", "json"), exit.Failure)), &report))
+	if report.Setup.Flags != wantFlags {
+		t.Fatalf("the line is %q, want %q", report.Setup.Flags, wantFlags)
+	}
+	examine(t, append(strings.Fields(wantFlags), more...), 0, "No findings")
+}
+
+func TestDoctorGivesALineThatWorksForAClusterBehindOneAddress(t *testing.T) {
+	address := redistest.NewService(t, redistest.StartClusterOfOne(t), withTwoReplicas(redistest.Serverless)).Addr()
+	out := examine(t, []string{"--redis", address, "--volatile"}, exit.Failure,
+		"give its address as redis-cluster://"+address, "Remaining risk", "has no WAIT", "cannot tell this server from its replica", "has no CONFIG GET")
+	wantNone(t, out, "NewClusterClient", "--address-ttl", "--replica-acks", "+config|get", "+info", "safe")
+
+	examine(t, []string{"--redis", address, "--address-ttl=30s"}, exit.Failure, "leave out --address-ttl")
+	followAdvice(t, []string{"--redis", address}, "--redis=redis-cluster://"+address+" --volatile")
 }

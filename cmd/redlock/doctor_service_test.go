@@ -1,23 +1,12 @@
 package main
 
 import (
-	"encoding/json"
-	"maps"
 	"strings"
 	"testing"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
-	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
-
-// withTwoReplicas returns the traits of a service that reports two replicas.
-func withTwoReplicas(traits redistest.Traits) redistest.Traits {
-	info := map[string]string{"connected_slaves": "2"}
-	maps.Copy(info, traits.Info)
-	traits.Info = info
-	return traits
-}
 
 func wantNone(t *testing.T, out string, texts ...string) {
 	t.Helper()
@@ -26,27 +15,6 @@ func wantNone(t *testing.T, out string, texts ...string) {
 			t.Errorf("it says %q:\n%s", text, out)
 		}
 	}
-}
-
-// followAdvice runs doctor with the line that it prints for args, and fails the test unless that leaves no finding.
-func followAdvice(t *testing.T, args []string, wantFlags string, more ...string) {
-	t.Helper()
-	var report struct{ Setup struct{ Flags string } }
-	must.Succeed(t, json.Unmarshal([]byte(examine(t, append(append(args, more...), "-o", "json"), exit.Failure)), &report))
-	if report.Setup.Flags != wantFlags {
-		t.Fatalf("the line is %q, want %q", report.Setup.Flags, wantFlags)
-	}
-	examine(t, append(strings.Fields(wantFlags), more...), 0, "No findings")
-}
-
-func TestDoctorGivesALineThatWorksForAClusterBehindOneAddress(t *testing.T) {
-	address := redistest.NewService(t, redistest.StartClusterOfOne(t), withTwoReplicas(redistest.Serverless)).Addr()
-	out := examine(t, []string{"--redis", address, "--volatile"}, exit.Failure,
-		"give its address as redis-cluster://"+address, "Remaining risk", "has no WAIT", "cannot tell this server from its replica", "has no CONFIG GET")
-	wantNone(t, out, "NewClusterClient", "--address-ttl", "--replica-acks", "+config|get", "+info", "safe")
-
-	examine(t, []string{"--redis", address, "--address-ttl=30s"}, exit.Failure, "leave out --address-ttl")
-	followAdvice(t, []string{"--redis", address}, "--redis=redis-cluster://"+address+" --volatile")
 }
 
 func TestDoctorTakesEitherID(t *testing.T) {

@@ -3,21 +3,14 @@
 package main
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
-	"github.com/ndyakov/go-redlock/connect"
-	"github.com/ndyakov/go-redlock/cronjob"
-	"github.com/ndyakov/go-redlock/internal/candidate"
-	"github.com/ndyakov/go-redlock/internal/runs"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
-	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
 // machines run one job, which adds its epoch to a file.
@@ -40,9 +33,6 @@ func (m machines) start(flags ...string) *child {
 	m.t.Helper()
 	return start(m.t, "", append(append(m.args, flags...), m.job...)...)
 }
-
-// untilFinished is the script of a job that runs until finish is called.
-const untilFinished = `until [ -e "$0.finished" ]; do sleep 0.01; done`
 
 func (m machines) finish() {
 	m.t.Helper()
@@ -79,52 +69,4 @@ func TestJobRunsOncePerTickOnThreeMachines(t *testing.T) {
 		t.Errorf("exit code %d", code)
 	}
 	m.wantRuns(3)
-}
-
-func TestSignalEndsRunWhileRedisIsDownAfterTheCommand(t *testing.T) {
-	s := redistest.Start(t)
-	m := newMachines(t, []string{s.Addr()}, untilFinished)
-	c := m.start("--lease-duration", "1h")
-	c.await("the job", func() bool { _, err := os.Stat(m.file); return err == nil })
-	s.Kill()
-	m.finish()
-	time.Sleep(time.Second) // for the command to end: if it is slower, it gets the first signal
-	c.await("the end", func() bool {
-		_ = c.Signal(syscall.SIGTERM)
-		return c.ended()
-	})
-}
-
-func TestCommandSkipsATickThatAJobInGoHasRun(t *testing.T) {
-	addr := redistest.Single(t)
-	m := newMachines(t, []string{addr}, "")
-	conn, err := connect.To(addr)
-	must.Succeed(t, err)
-	defer conn.Close()
-	ctx, stop := context.WithTimeout(t.Context(), wait.Timeout)
-	defer stop()
-	jobs, err := cronjob.New(cronjob.Config{Manager: conn.Manager}, cronjob.Job{
-		Name: m.args[1], Schedule: cronjob.Every(500 * time.Millisecond),
-		Run: func(context.Context, time.Time, uint64) error { stop(); return nil },
-	})
-	must.Succeed(t, err)
-	must.Succeed(t, jobs.Run(ctx))
-	key := candidate.KeysOf("", m.args[1]).LastRun
-	before, err := runs.Read(t.Context(), conn.Manager, key)
-	must.Succeed(t, err)
-
-	if code := m.start().code(); code != 0 {
-		t.Errorf("exit code %d", code)
-	}
-	m.wantRuns(0)
-
-	time.Sleep(time.Until(before.Next))
-	if code := m.start("--within", "0").code(); code != 0 {
-		t.Errorf("exit code %d", code)
-	}
-	m.wantRuns(1)
-	after, err := runs.Read(t.Context(), conn.Manager, key)
-	if must.Succeed(t, err); !after.Through.Equal(before.Next) {
-		t.Errorf("the ticks count from %v, want %v", after.Through, before.Next)
-	}
 }

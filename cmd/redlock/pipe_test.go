@@ -5,7 +5,6 @@ package main
 import (
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -36,13 +35,6 @@ func isLed(t *testing.T, name, addr string) bool {
 	return strings.Contains(status, `"leftSeconds"`)
 }
 
-func exists(file string) func() bool {
-	return func() bool {
-		_, err := os.Stat(file)
-		return err == nil
-	}
-}
-
 // provokeLog makes the leader log a line. The request may fail, because an earlier line may have ended the leader.
 func provokeLog(t *testing.T, name, addr string) {
 	t.Helper()
@@ -56,20 +48,6 @@ func wantReleased(t *testing.T, c *child, code int, name, addr string) {
 	}
 	if isLed(t, name, addr) {
 		t.Error("the lease is still held")
-	}
-}
-
-func TestRunStopsItsCommandInOrderWhenItsLogIsClosed(t *testing.T) {
-	t.Parallel()
-	addr, name, file := redistest.Single(t), redistest.Key(t), filepath.Join(t.TempDir(), "command")
-	c, closePipe := startIntoPipe(t, "run", name, "--redis", addr, "--log-level", "debug", "--", "sh", "-c",
-		`exec 2>/dev/null; trap 'sleep 0.2; touch "$0.stopped"; exit 0' TERM; touch "$0"; while :; do sleep 0.05; done`, file)
-	c.await("its command", exists(file))
-	closePipe()
-	provokeLog(t, name, addr)
-	wantReleased(t, c, 141, name, addr)
-	if !exists(file + ".stopped")() {
-		t.Error("the command could not finish its work")
 	}
 }
 

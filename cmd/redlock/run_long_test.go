@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/exit"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
@@ -119,5 +120,29 @@ func TestStepDownEndsAStubbornCommandAfterTheGrace(t *testing.T) {
 	}
 	if code := c.code(); code != 128+int(syscall.SIGKILL) {
 		t.Errorf("exit code %d", code)
+	}
+}
+
+// TestRunWithNoWaitReportsItsLoss has somebody else take the lease. The next leader is observed before the command has ended.
+func TestRunWithNoWaitReportsItsLoss(t *testing.T) {
+	server, name := redistest.Start(t), redistest.Key(t)
+	c := start(t, "", "run", name, "--no-wait", "--redis", server.Addr(), "--lease-duration", "8s", "--", "sh", "-c", "echo ready; sleep 600")
+	c.awaitOutput("ready")
+	must.Succeed(t, server.Client().Set(t.Context(), "{/"+name+"}:lease", "somebody", time.Minute).Err())
+	if code := c.code(); code != exit.Lost {
+		t.Errorf("exit code %d, want %d: %s", code, exit.Lost, c.stderr.String())
+	}
+}
+
+func TestRunCampaignsAgainWhenTheCommandHasEnded(t *testing.T) {
+	addr := redistest.Single(t)
+	c := start(t, "", "run", redistest.Key(t), "--redis", addr, "--lease-duration", "8s", "--",
+		"sh", "-c", `trap 'echo asked; exit 5' TERM; echo "epoch $REDLOCK_EPOCH"; [ "$REDLOCK_EPOCH" = 1 ] || while :; do sleep 0.01; done`)
+	c.awaitOutput("epoch 2")
+	if err := c.Signal(syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	if code := c.code(); code != 5 || c.stdout.String() != "epoch 1\nepoch 2\nasked\n" {
+		t.Errorf("after SIGTERM: exit code %d, stdout %q, stderr %q", code, c.stdout.String(), c.stderr.String())
 	}
 }

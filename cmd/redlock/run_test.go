@@ -148,17 +148,6 @@ func TestRunWithNoWaitEndsIfRedisRefusesTheLease(t *testing.T) {
 	}
 }
 
-// TestRunWithNoWaitReportsItsLoss has somebody else take the lease. The next leader is observed before the command has ended.
-func TestRunWithNoWaitReportsItsLoss(t *testing.T) {
-	server, name := redistest.Start(t), redistest.Key(t)
-	c := start(t, "", "run", name, "--no-wait", "--redis", server.Addr(), "--lease-duration", "8s", "--", "sh", "-c", "echo ready; sleep 600")
-	c.awaitOutput("ready")
-	must.Succeed(t, server.Client().Set(t.Context(), "{/"+name+"}:lease", "somebody", time.Minute).Err())
-	if code := c.code(); code != exit.Lost {
-		t.Errorf("exit code %d, want %d: %s", code, exit.Lost, c.stderr.String())
-	}
-}
-
 func TestCommandsRunOneAtATimeUnderRisingEpochs(t *testing.T) {
 	addr, name := redistest.Single(t), redistest.Key(t)
 	file := filepath.Join(t.TempDir(), "file")
@@ -175,19 +164,6 @@ func TestCommandsRunOneAtATimeUnderRisingEpochs(t *testing.T) {
 	text, err := os.ReadFile(file)
 	if want := "begin 1\nend 1\nbegin 2\nend 2\nbegin 3\nend 3\nbegin 4\nend 4\n"; string(text) != want {
 		t.Errorf("they ran like this: %q, %v", text, err)
-	}
-}
-
-func TestRunCampaignsAgainWhenTheCommandHasEnded(t *testing.T) {
-	addr := redistest.Single(t)
-	c := start(t, "", "run", redistest.Key(t), "--redis", addr, "--lease-duration", "8s", "--",
-		"sh", "-c", `trap 'echo asked; exit 5' TERM; echo "epoch $REDLOCK_EPOCH"; [ "$REDLOCK_EPOCH" = 1 ] || while :; do sleep 0.01; done`)
-	c.awaitOutput("epoch 2")
-	if err := c.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	if code := c.code(); code != 5 || c.stdout.String() != "epoch 1\nepoch 2\nasked\n" {
-		t.Errorf("after SIGTERM: exit code %d, stdout %q, stderr %q", code, c.stdout.String(), c.stderr.String())
 	}
 }
 

@@ -91,45 +91,6 @@ func (s *shell) expect(text string) {
 	}
 }
 
-// TestTerminalWorksAsWithoutRedlock types what people type.
-func TestTerminalWorksAsWithoutRedlock(t *testing.T) {
-	addr := redistest.Single(t)
-	run := func() string {
-		return fmt.Sprintf("%s run %s --redis %s --once -- ", os.Args[0], redistest.Key(t), addr)
-	}
-	s := startShell(t)
-
-	s.press(run() + `sh -c 'echo "as""k"; read answer; echo "$answer"" it is"'` + "\n")
-	s.expect("ask\r\n")
-	s.press("tea\n")
-	s.expect("tea it is")
-	s.expect("ready> ")
-
-	s.press(run() + `echo data | sh -c 'read line; echo "$line"" arrived"; read answer </dev/tty; echo "$answer"" typed"'` + "\n")
-	s.expect("data arrived") // a pager in the same pipeline has the keyboard
-	s.press("q\n")
-	s.expect("q typed")
-	s.expect("ready> ")
-
-	// Not a shell, which can lose a Ctrl-C while it starts its next command.
-	s.press(run() + "cat " + write(t, "waiting\n") + " -\n")
-	s.expect("waiting\r\n")
-	s.press("\x03") // Ctrl-C
-	s.expect("ready> ")
-	s.press(`echo "code "$?` + "\n")
-	s.expect("code 130")
-
-	s.press(run() + `sh -c 'echo "sto""p"; read answer; echo "$answer"" again"'` + "\n")
-	s.expect("stop\r\n")
-	s.press("\x1a") // Ctrl-Z
-	s.expect("Stopped")
-	s.expect("ready> ")
-	s.press("fg\n")
-	s.press("here\n")
-	s.expect("here again")
-	s.expect("ready> ")
-}
-
 func TestHangUpEndsAFollowerInATerminal(t *testing.T) {
 	addr, name := redistest.Single(t), redistest.Key(t)
 	runCandidate(t, addr, "", name, "somebody")

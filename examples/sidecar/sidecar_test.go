@@ -1,4 +1,4 @@
-//go:build long
+//go:build long && !gate
 
 // Package sidecar tests the programs in this folder, each in two Pods: a sidecar and the program beside it.
 package sidecar
