@@ -106,7 +106,9 @@ func newInstance(t *testing.T, addr string) *instance {
 	running.Go(func() { _ = jobs.Run(ctx) })
 	t.Cleanup(running.Wait)
 	t.Cleanup(cancel)
-	i.scraped = httptest.NewServer(promhttp.HandlerFor(i.registry, promhttp.HandlerOpts{}))
+	// A scrape goes on after Prometheus has given it up. On a busy machine such scrapes would pile up, and starve all later ones.
+	cheaply := promhttp.HandlerOpts{DisableCompression: true, MaxRequestsInFlight: 1}
+	i.scraped = httptest.NewServer(promhttp.HandlerFor(i.registry, cheaply))
 	t.Cleanup(i.scraped.Close)
 	return i
 }
