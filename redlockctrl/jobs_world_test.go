@@ -63,6 +63,7 @@ const (
 	apiHangs
 	apiRefusesWrites
 	apiHangsForPods
+	apiHangsForEvents
 )
 
 type jobPod struct {
@@ -127,7 +128,9 @@ func (p *jobPod) RoundTrip(r *http.Request) (*http.Response, error) {
 	switch fault := p.fault.Load(); {
 	case fault == apiRefuses || fault == apiRefusesWrites && r.Method != http.MethodGet:
 		return nil, errors.New("no route to host")
-	case fault == apiHangs || fault == apiHangsForPods && strings.Contains(r.URL.Path, "/pods"):
+	case fault == apiHangs,
+		fault == apiHangsForPods && strings.Contains(r.URL.Path, "/pods"),
+		fault == apiHangsForEvents && strings.Contains(r.URL.Path, "/events"):
 		<-r.Context().Done()
 		return nil, r.Context().Err()
 	}

@@ -42,3 +42,27 @@ func TestStartReturnsAQuarterSecondAfterALossWhileWorkRuns(t *testing.T) {
 		}
 	})
 }
+
+func TestStepDownReleasesTheLeaseOnlyAfterTheWaitForEvents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newJobWorld(t, time.Hour)
+		leader := w.start(Config{Durable: true}, func(p *jobPod) { p.fault.Store(apiHangsForEvents) })
+		next := w.start(Config{Durable: true, Priority: 1})
+		if !leader.leads() {
+			t.Fatal("the leader has stepped down too early for this test")
+		}
+		returned := make(chan time.Time, 1)
+		go func() {
+			leader.running.Wait()
+			returned <- time.Now()
+		}()
+		receive(t, next.Elected())
+		elected := time.Now()
+		if overlap := receive(t, returned).Sub(elected); overlap > 0 {
+			t.Errorf("the next leader begins %v before Start returns", overlap)
+		}
+		if !errors.Is(leader.result, election.ErrSteppedDown) {
+			t.Errorf("Start returns %v", leader.result)
+		}
+	})
+}

@@ -10,7 +10,7 @@ var endingMutants = []mutant{
 	{"a step-down releases before OnStoppedLeading", "redlockelect.TestEndingsGiveOneLeader", endingRules, []string{
 		"case e.stage == returned:",
 		"case e.stage >= mayExit:"}},
-	{"a manager waits for its events after the release", "redlockctrl.TestEndingsGiveOneLeader", "redlockctrl/start.go", []string{
+	{"a manager waits for its events after the release", "redlockctrl.TestStepDownReleasesTheLeaseOnlyAfterTheWaitForEvents", "redlockctrl/start.go", []string{
 		"		events.Wait()\n",
 		"		defer events.Wait()\n"}},
 	{"a step-down releases the lease under running work", "redlockelect.TestEndingsGiveOneLeader", "internal/kube/kubelock/release.go", []string{
