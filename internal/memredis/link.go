@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"io"
 	"net"
 	"sync"
 	"time"
@@ -134,25 +133,7 @@ func (l *Link) Dial(ctx context.Context) (net.Conn, error) {
 	l.conns[c] = struct{}{}
 	l.relay(c, ToServer, ours, server)
 	l.relay(c, ToClient, server, ours)
-	return socket{theirs}, nil
-}
-
-// socket is the client's end of a pipe. It fails as a TCP socket does, so that the client can tell that the peer has closed it.
-type socket struct{ net.Conn }
-
-func (s socket) Write(b []byte) (int, error) {
-	n, err := s.Conn.Write(b)
-	return n, asOpError(err)
-}
-
-func (s socket) SetReadDeadline(t time.Time) error  { return asOpError(s.Conn.SetReadDeadline(t)) }
-func (s socket) SetWriteDeadline(t time.Time) error { return asOpError(s.Conn.SetWriteDeadline(t)) }
-
-func asOpError(err error) error {
-	if errors.Is(err, io.ErrClosedPipe) {
-		return &net.OpError{Op: "write", Net: "pipe", Err: err}
-	}
-	return err
+	return theirs, nil
 }
 
 // conn is one connection over the link.
