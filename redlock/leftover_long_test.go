@@ -86,8 +86,12 @@ func TestRefusalAfterALostCommandTakesOneRoundTrip(t *testing.T) {
 			time.Sleep(time.Second)
 			_ = p.NewLock("k").TryLock(t.Context())
 		}
-		// One of the calls may need a second connection.
-		if after := min(refusalTime(), refusalTime()); after > before+roundTrip/2 {
+		// A call may still have to open a connection: to any node, and in either pool of a newer go-redis.
+		after := refusalTime()
+		for range 2 * len(w) {
+			after = min(after, refusalTime())
+		}
+		if after > before+roundTrip/2 {
 			t.Errorf("a refusal takes %v, and took %v before", after, before)
 		}
 	})
@@ -99,18 +103,11 @@ func TestSplitVoteAfterAFaultIsResolvedAsAnyOther(t *testing.T) {
 		var processes []*instance
 		for near := range w {
 			p := w.instance(t, redlock.Config{Attempts: 1})
-			lockAndUnlock := func() error { return p.Do(t.Context(), "k", func(context.Context) error { return nil }) }
-			must.Succeed(t, lockAndUnlock())
-			synctest.Wait()
+			p.warmUp(t)
 			p.each((*bubble.Link).Silence)
 			wantIs(t, p.NewLock("k").TryLock(t.Context()), redlock.ErrNotAcquired)
 			p.each(func(l *bubble.Link) { l.Mend(); l.Delay(bubble.Both, time.Millisecond) })
 			p.links[near].Delay(bubble.Both, 0)
-			// Mend has broken the idle connections in each pool of go-redis. Over a link, unlike TCP, each of them fails an attempt.
-			for range 3 {
-				time.Sleep(time.Second)
-				_ = lockAndUnlock()
-			}
 			processes = append(processes, p)
 		}
 		for range 5 {

@@ -5,14 +5,11 @@ package redlock_test
 import (
 	"context"
 	"fmt"
-	"net"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/redlock"
@@ -60,25 +57,10 @@ type traffic struct {
 func newTraffic(t *testing.T, w world, roundTrip time.Duration) *traffic {
 	link := bubble.NewLink(w[0])
 	link.Delay(bubble.Both, roundTrip/2)
-	client := link.Client(t, func(o *redis.Options) {
-		o.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) {
-			conn, err := link.Dial(ctx)
-			return socket{conn}, err
-		}
-	})
+	client := link.Client(t)
 	// A call may need a new connection, and the text of its script. The rest is its wait for the next batch.
 	limit := 3*roundTrip + 10*time.Millisecond
 	return &traffic{t: t, link: link, manager: manager(t, []redlock.Node{client}, redlock.Config{}), limit: limit}
-}
-
-// socket is a pipe that fails as TCP does after the server has closed it.
-type socket struct{ net.Conn }
-
-func (s socket) SetWriteDeadline(deadline time.Time) error {
-	if err := s.Conn.SetWriteDeadline(deadline); err != nil {
-		return &net.OpError{Op: "write", Net: "tcp", Err: err}
-	}
-	return nil
 }
 
 // start lets so many callers begin a request at the same moment, once in each period.

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"k8s.io/client-go/tools/leaderelection"
 
 	"github.com/ndyakov/go-redlock/election"
@@ -44,7 +45,9 @@ func holdWithPlainLock(ctx context.Context, t *testing.T, m *redlock.Manager) {
 
 func TestShutdownWaitsOnlyForAShortStallOfRedis(t *testing.T) {
 	const stallTime = 2 * time.Second
-	const dialTime = 400 * time.Millisecond // By default, go-redis dials five times.
+	// By default, go-redis dials five times. A release that first meets a closed connection may
+	// have been executed, so it is sent once more, and the client dials for twice as long.
+	const dialTime = 400 * time.Millisecond
 	stall := func(l *bubble.Link) {
 		l.Hold(bubble.ToServer)
 		time.AfterFunc(stallTime, func() { l.Release(bubble.ToServer) })
@@ -58,7 +61,7 @@ func TestShutdownWaitsOnlyForAShortStallOfRedis(t *testing.T) {
 		"Lead, a stall":         {holdWithLead, stall, stallTime, true},
 		"client-go, a stall":    {holdWithClientGo, stall, stallTime, true},
 		"a plain lock, a stall": {holdWithPlainLock, stall, 500 * time.Millisecond, false},
-		"Lead, refused":         {holdWithLead, (*bubble.Link).Cut, dialTime, false},
+		"Lead, refused":         {holdWithLead, (*bubble.Link).Cut, 2 * dialTime, false},
 		"client-go, refused":    {holdWithClientGo, (*bubble.Link).Cut, dialTime, false},
 		"Lead, silence":         {holdWithLead, (*bubble.Link).Silence, 2500 * time.Millisecond, false},
 		"client-go, silence":    {holdWithClientGo, (*bubble.Link).Silence, 3 * time.Second, false},
@@ -77,6 +80,32 @@ func TestShutdownWaitsOnlyForAShortStallOfRedis(t *testing.T) {
 				if took := time.Since(stopAt); took > c.exitWithin+10*time.Millisecond || s.HasLease() == c.isReleased {
 					t.Errorf("the program can exit after %v, and the lease is released: %v; want %v and %v",
 						took, !s.HasLease(), c.exitWithin, c.isReleased)
+				}
+			})
+		})
+	}
+}
+
+// The clients of connect dial once.
+func TestRefusedConnectionsDoNotDelayShutdownIfTheClientDialsOnce(t *testing.T) {
+	for name, hold := range map[string]holder{"Lead": holdWithLead, "client-go": holdWithClientGo, "a plain lock": holdWithPlainLock} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server, _ := bubble.Redis(t)
+				link := bubble.NewLink(server)
+				m, err := redlock.NewSingle(link.Client(t, func(o *redis.Options) { o.DialerRetries = 1 }))
+				must.Succeed(t, err)
+				defer m.Close()
+
+				ctx, cancel := context.WithCancel(t.Context())
+				stopAt := time.Now().Add(5 * time.Second)
+				time.AfterFunc(time.Until(stopAt), func() {
+					link.Cut()
+					cancel()
+				})
+				hold(ctx, t, m)
+				if took := time.Since(stopAt); took > 10*time.Millisecond || !server.Exists("{ns/name}:lease") {
+					t.Errorf("the program can exit after %v and leaves %q; want at once, and the lease", took, server.Keys())
 				}
 			})
 		})

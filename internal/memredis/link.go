@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"net"
 	"sync"
 	"time"
@@ -133,7 +134,26 @@ func (l *Link) Dial(ctx context.Context) (net.Conn, error) {
 	l.conns[c] = struct{}{}
 	l.relay(c, ToServer, ours, server)
 	l.relay(c, ToClient, server, ours)
-	return theirs, nil
+	return socket{theirs}, nil
+}
+
+// socket is the client's end of a pipe. Once the peer has closed it, it fails with the error type
+// of a TCP socket. As with TLS, go-redis notices that only when it sends a command.
+type socket struct{ net.Conn }
+
+func (s socket) Write(b []byte) (int, error) {
+	n, err := s.Conn.Write(b)
+	return n, asOpError(err)
+}
+
+func (s socket) SetReadDeadline(t time.Time) error  { return asOpError(s.Conn.SetReadDeadline(t)) }
+func (s socket) SetWriteDeadline(t time.Time) error { return asOpError(s.Conn.SetWriteDeadline(t)) }
+
+func asOpError(err error) error {
+	if errors.Is(err, io.ErrClosedPipe) {
+		return &net.OpError{Op: "write", Net: "pipe", Err: err}
+	}
+	return err
 }
 
 // conn is one connection over the link.
