@@ -77,6 +77,15 @@ const promptly = 15 * time.Second
 func failOften(t *testing.T, conn *Connection, s *redistest.Server, texts ...string) {
 	t.Helper()
 	before, begin := s.Dials(), time.Now()
+	if len(conn.Nodes) > 1 {
+		// A lock waits only for a majority, so the slowest node could get many connections before
+		// its first refusals start the throttle.
+		for _, node := range conn.Nodes {
+			for range freeRefusals {
+				_ = node.Client.Ping(t.Context())
+			}
+		}
+	}
 	for range 60 {
 		err := tryLock(t, conn)
 		if err == nil || !slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(err.Error(), text) }) {
