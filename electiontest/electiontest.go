@@ -3,6 +3,7 @@ package electiontest
 import (
 	"context"
 	"math"
+	"reflect"
 	"sync"
 	"testing"
 	"time"
@@ -57,6 +58,10 @@ func (r *Redis) NewManager() *redlock.Manager { return r.over(memredis.NewLink(r
 func (r *Redis) over(link *memredis.Link) *redlock.Manager {
 	options := memredis.Options(link.Dial)
 	options.DialerRetries, options.PoolSize = 1, 1<<16 // after PoolSize failed dials, a goroutine would outlive the test
+	// Newer versions of go-redis have a small second pool, which would leave such a goroutine too.
+	if size := reflect.ValueOf(options).Elem().FieldByName("PipelinePoolSize"); size.CanInt() {
+		size.SetInt(-1)
+	}
 	client := redis.NewClient(options)
 	m, err := redlock.NewSingle(client)
 	r.check(err)

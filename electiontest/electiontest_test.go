@@ -12,6 +12,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/election"
 	"github.com/ndyakov/go-redlock/electiontest"
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -83,4 +84,20 @@ func TestRivalStaysUntilItResignsWhateverThePriority(t *testing.T) {
 			}
 		})
 	}
+}
+
+// synctest fails if a goroutine is left. The newest go-redis would start one after ten failed dials.
+func TestCallsThatFailDuringACutLeaveNoGoroutine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := electiontest.New(t)
+		lock := r.Manager.NewLock("k")
+		must.Succeed(t, lock.TryLock(t.Context()))
+		must.Succeed(t, lock.Unlock(t.Context()))
+		r.Cut()
+		for range 20 {
+			if lock.TryLock(t.Context()) == nil {
+				t.Fatal("the lock was acquired during a cut")
+			}
+		}
+	})
 }
