@@ -28,6 +28,9 @@ PRODUCT = $(SLOWEST) $(filter-out $(SLOWEST) $(SUITES),$(shell GOWORK=off $(GO) 
 USUAL := -vet=off -shuffle=on -timeout 15m -p 6
 # The Lua interpreter of miniredis shares nothing between goroutines, and with the race detector it would take most of the time.
 RACE := -race -gcflags=github.com/yuin/gopher-lua/...=-race=false
+# The manager of controller-runtime has a data race on its shutdown timeout if a Runnable fails while the elector gives up. Our lock is
+# such a Runnable. test/envtest checks that package for all other races.
+RACE += -gcflags=sigs.k8s.io/controller-runtime/pkg/manager=-race=false
 # Since Go 1.27 the race detector misses the allocations of such a package, and then reports false races. This switch restores the former
 # allocator. It is left out for Go 1.25, which refuses it.
 test test-race: export GOEXPERIMENT ?= $(shell GOEXPERIMENT=nosizespecializedmalloc $(GO) env GOEXPERIMENT 2>/dev/null)

@@ -61,6 +61,10 @@ func (l *Lock) BaseContextFrom(parent context.Context) context.Context {
 
 // Start implements a controller-runtime Runnable: after mgr.Add(lock), the manager stops as soon as the lease is lost. Start returns
 // election.ErrLost in that case, election.ErrSteppedDown when the leader steps down, and nil when ctx ends.
+//
+// After that error, the manager waits up to GracefulShutdownTimeout for Runnables that ignore their
+// context. If its elector gives up meanwhile, the race detector may report controller-runtime's
+// access to that timeout.
 func (l *Lock) Start(ctx context.Context) error { return l.core().Start(ctx) }
 
 // NeedLeaderElection returns false: a manager starts the lock whether or not it leads.
