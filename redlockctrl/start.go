@@ -28,7 +28,8 @@ const lossGrace = 250 * time.Millisecond
 //
 // When the lease is lost, Start waits only 250ms for the Runnables, and returns [election.ErrLost]. If a Runnable is still running, the
 // lease is not released, and the next leader waits until it expires. Keep GracefulShutdownTimeout above 250ms, or controller-runtime
-// releases the lease while work is running.
+// releases the lease while work is running. If no renewal succeeds within the RenewDeadline, the
+// error is usually controller-runtime's own "leader election lost", which does not match ErrLost.
 func (m *Manager) Start(ctx context.Context) error {
 	if m.hasStarted.Swap(true) {
 		return errors.New("redlockctrl: manager already started")
