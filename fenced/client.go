@@ -154,7 +154,8 @@ func (c *Client) sendObject(obj client.Object, at condition, request func() erro
 	return nil
 }
 
-// Patch stamps the patch and sends it.
+// Patch stamps the patch and sends it. A JSON patch fails if it replaces the annotations by a copy
+// or a move from a path that does not exist.
 func (c *Client) Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
 	parsed, err := parsePatch(patch, obj)
 	if err != nil {

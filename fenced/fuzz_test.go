@@ -3,6 +3,7 @@ package fenced
 import (
 	"bytes"
 	"maps"
+	"slices"
 	"testing"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
@@ -75,6 +76,14 @@ func hasMiscasedStep(patch string) bool {
 	return kubejson.Unmarshal([]byte(patch), &exact) != nil || !bytes.Equal(encode(exact), encode(lenient))
 }
 
+// copiesOverAnnotations reports whether a step replaces the annotations with another part of the object.
+func copiesOverAnnotations(patch string) bool {
+	steps, _ := parseJSONPatch([]byte(patch))
+	return slices.ContainsFunc(steps, func(s step) bool {
+		return (s.Op == "copy" || s.Op == "move") && (s.Path == annotationsPath || s.Path == "/metadata")
+	})
+}
+
 func FuzzPatchKeepsItsEffectAndLeavesTheStamp(f *testing.F) {
 	for _, patch := range []string{`{"data":{"c":null,"e":"f"}}`, `{"metadata":{"annotations":null}}`, `{"metadata":{"annotations":{"a":"x"}}}`} {
 		f.Add(false, patch)
@@ -84,6 +93,7 @@ func FuzzPatchKeepsItsEffectAndLeavesTheStamp(f *testing.F) {
 		`[{"op":"remove","path":"/metadata/annotations"}]`, `[{"op":"add","path":"/metadata","value":{"annotations":{"x":"y"}}}]`,
 		`[{"op":"move","from":"/metadata/annotations","path":"/data"}]`, `[{"op":"copy","from":"/data","path":"/metadata/annotations"}]`,
 		`[{"op":"add","path":"/metadata","value":{"Annotations":{"x":"y"}}}]`,
+		`[{"op":"copy","from":"/","path":"/metadata/annotations"}]`,
 	} {
 		f.Add(true, patch)
 	}
@@ -99,6 +109,9 @@ func FuzzPatchKeepsItsEffectAndLeavesTheStamp(f *testing.F) {
 		sent, err := parsed.with(at).Data(nil)
 		must.Succeed(t, err)
 		annotations, data, err := applyPatch(kind, sent)
+		if err != nil && wantAnnotations == nil && copiesOverAnnotations(patch) {
+			return // The client cannot know that the source is missing. Nothing is written.
+		}
 		want := map[string]string{}
 		maps.Copy(want, wantAnnotations)
 		maps.Copy(want, at.stamp)
