@@ -2,6 +2,7 @@ package fenced
 
 import (
 	"bytes"
+	"encoding/json"
 	"maps"
 	"slices"
 	"testing"
@@ -71,8 +72,8 @@ func applyPatch(kind types.PatchType, patch []byte) (annotations map[string]stri
 
 // hasMiscasedStep reports whether a step has a key such as "Op", which a fenced client reads and the server ignores.
 func hasMiscasedStep(patch string) bool {
-	var exact jsonPatch
-	lenient, _ := parseJSONPatch([]byte(patch))
+	var exact, lenient jsonPatch
+	_ = json.Unmarshal([]byte(patch), &lenient)
 	return kubejson.Unmarshal([]byte(patch), &exact) != nil || !bytes.Equal(encode(exact), encode(lenient))
 }
 
@@ -93,7 +94,7 @@ func FuzzPatchKeepsItsEffectAndLeavesTheStamp(f *testing.F) {
 		`[{"op":"remove","path":"/metadata/annotations"}]`, `[{"op":"add","path":"/metadata","value":{"annotations":{"x":"y"}}}]`,
 		`[{"op":"move","from":"/metadata/annotations","path":"/data"}]`, `[{"op":"copy","from":"/data","path":"/metadata/annotations"}]`,
 		`[{"op":"add","path":"/metadata","value":{"Annotations":{"x":"y"}}}]`,
-		`[{"op":"copy","from":"/","path":"/metadata/annotations"}]`,
+		`[{"op":"copy","from":"/","path":"/metadata/annotations"}]`, `[{"op":"remove","path":"0/metadata/annotations"}]`,
 	} {
 		f.Add(true, patch)
 	}

@@ -33,8 +33,14 @@ type step struct {
 // parseJSONPatch accepts "Op" for "op", as a Go struct without tags has it. The server gets the steps as they were read here.
 func parseJSONPatch(data []byte) (p jsonPatch, err error) {
 	err = json.Unmarshal(data, &p)
+	for i, s := range p {
+		p[i].Path, p[i].From = fromFirstSlash(s.Path), fromFirstSlash(s.From)
+	}
 	return p, err
 }
+
+// fromFirstSlash drops the text before the first slash of a path, which the server ignores.
+func fromFirstSlash(path string) string { return path[max(strings.Index(path, "/"), 0):] }
 
 // describe takes a version that the patch sets as required. The server checks a version that the patch only tests.
 func (p jsonPatch) describe() (w write) {
