@@ -88,7 +88,7 @@ func (ls *Listener) serve(ctx context.Context) (again bool) {
 		case <-ls.checkRequested:
 			ping()
 		case <-poolTicker.C:
-			hasSwitched, next := ls.pool.check(ls.poolCounts())
+			hasSwitched, next := ls.checkPool()
 			if hasSwitched {
 				return true
 			}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ndyakov/go-redlock/internal/backoff"
 	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
@@ -37,9 +38,28 @@ func hasSwitchedServer(before, now poolCounts) bool {
 // KeepDuring calls send, which sends a periodic command. In an idle client, that command finds the
 // pool's connections expired, which must not count as a switch of the server.
 func (ls *Listener) KeepDuring(send func()) {
-	ls.pool.pause(ls.poolCounts())
+	before := ls.poolCounts()
+	ls.pool.pause(before)
 	send()
-	ls.pool.resume(ls.poolCounts())
+	if now := ls.poolCounts(); now.uses != before.uses {
+		ls.pool.resume(now)
+		return
+	}
+	// A majority of the nodes has answered before the command to this one took a connection.
+	ls.spawn(func() {
+		if backoff.Sleep(ls.ctx, ls.timeout()) {
+			ls.pool.resume(ls.poolCounts())
+		}
+	})
+}
+
+// checkPool reads the pool, and returns the time until the next reading. A reading that KeepDuring
+// has overtaken looks like a switch of the server, so a second one has to confirm it.
+func (ls *Listener) checkPool() (hasSwitched bool, next time.Duration) {
+	if hasSwitched, next = ls.pool.check(ls.poolCounts()); !hasSwitched {
+		return false, next
+	}
+	return ls.pool.check(ls.poolCounts())
 }
 
 // poolMonitor judges the readings of a pool during one subscription. It spaces them out while the
