@@ -42,15 +42,29 @@ func (ls *Listener) KeepDuring(send func()) {
 	ls.pool.pause(before)
 	send()
 	if now := ls.poolCounts(); now.uses != before.uses {
-		ls.pool.resume(now)
+		ls.endPause(now)
 		return
 	}
 	// A majority of the nodes has answered before the command to this one took a connection.
 	ls.spawn(func() {
 		if backoff.Sleep(ls.ctx, ls.timeout()) {
-			ls.pool.resume(ls.poolCounts())
+			ls.endPause(ls.poolCounts())
 		}
 	})
+}
+
+// endPause ends what KeepDuring began. The command may have waited for a silent primary until a
+// real switch closed its connection. The pool cannot tell that from an expiry, but a ping can.
+func (ls *Listener) endPause(now poolCounts) {
+	if hasDisregarded := ls.pool.resume(now); hasDisregarded && !hasOneAddress(ls.client) {
+		ls.RequestCheck()
+	}
+}
+
+// hasOneAddress reports whether client is known never to switch its server.
+func hasOneAddress(client subscriber) bool {
+	c, ok := client.(*redis.Client)
+	return ok && !transport.IsSentinel(c.Options())
 }
 
 // checkPool reads the pool, and returns the time until the next reading. A reading that KeepDuring
@@ -120,17 +134,20 @@ func (p *poolMonitor) pause(now poolCounts) {
 	}
 }
 
-// resume disregards what has happened during the pause, but not a switch before it.
-func (p *poolMonitor) resume(now poolCounts) {
+// resume disregards what has happened during the pause, but not a switch before it. It reports
+// whether it has disregarded a closed connection.
+func (p *poolMonitor) resume(now poolCounts) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.pauses--; p.pauses > 0 {
-		return
+		return false
 	}
 	if p.pausedAt.uses == p.uses {
 		p.uses = now.uses
 	}
-	if now.closed != p.pausedAt.closed && !hasSwitchedServer(p.base, p.pausedAt) {
-		p.base = now
+	if now.closed == p.pausedAt.closed || hasSwitchedServer(p.base, p.pausedAt) {
+		return false
 	}
+	p.base = now
+	return true
 }

@@ -1,6 +1,8 @@
 package notify
 
 import (
+	"context"
+	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/testkit/bubble"
 	"github.com/ndyakov/go-redlock/internal/testkit/must"
+	"github.com/ndyakov/go-redlock/redlock/internal/transport"
 )
 
 // preemptedClient delivers the counters of its pool late, as to a goroutine that was preempted.
@@ -71,8 +74,39 @@ func TestOnlyAPeriodicCommandMayReplaceAllConnections(t *testing.T) {
 	}
 }
 
+// The primary hangs, and so does the periodic command, until a Sentinel client switches the server.
+func TestSwitchDuringAPeriodicCommandMovesTheSubscription(t *testing.T) {
+	for _, untilSwitch := range []time.Duration{time.Millisecond, 5 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			former, _ := bubble.Redis(t)
+			promoted, _ := bubble.Redis(t)
+			toFormer := bubble.NewLink(former)
+			var toPrimary atomic.Pointer[bubble.Link]
+			toPrimary.Store(toFormer)
+			client := toFormer.Client(t, func(o *redis.Options) {
+				o.Addr = "FailoverClient"
+				o.ReadTimeout = untilSwitch // The timeout closes the connection, as the switch would.
+				o.Dialer = func(ctx context.Context, _, _ string) (net.Conn, error) {
+					return toPrimary.Load().Dial(ctx)
+				}
+			})
+			send := func() { must.Succeed(t, client.Ping(t.Context()).Err()) }
+			send()
+			ls, watch := listen(t, client)
+
+			toFormer.Silence()
+			toPrimary.Store(bubble.NewLink(promoted))
+			ls.KeepDuring(send)
+			time.Sleep(poolInterval)
+			if n := promoted.Publish(watch.Channel(), ""); n != 1 {
+				t.Errorf("switch after %v: the new primary has %d subscribers, want 1", untilSwitch, n)
+			}
+		})
+	}
+}
+
 // listen returns a Listener with one Watch, which is subscribed and has heard nothing.
-func listen(t *testing.T, client *preemptedClient) (*Listener, *Watch) {
+func listen(t *testing.T, client transport.Client) (*Listener, *Watch) {
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	spawn := func(f func()) bool {
