@@ -7,9 +7,12 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 )
 
 func TestMain(m *testing.M) {
+	redistest.DisableDNS()
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/redis/go-redis/v9/internal/pool.(*ConnPool).tryDial")) // ends within a second
 }
 

@@ -24,6 +24,7 @@ import (
 const role = "TEST_ROLE_OF_REDLOCK"
 
 func TestMain(m *testing.M) {
+	redistest.DisableDNS()
 	if runner.RunWatchdog() {
 		return
 	}

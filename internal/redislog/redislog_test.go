@@ -18,6 +18,7 @@ func TestFailedDialOfARealClientCountsAsAnOutage(t *testing.T) {
 		var lines atomic.Int32
 		SendTo(funcr.New(func(string, string) { lines.Add(1) }, funcr.Options{Verbosity: 1}), true)
 		client := redis.NewClient(&redis.Options{
+			Addr:   "127.0.0.1:1", // go-redis would look up a name, which a bubble forbids.
 			Dialer: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("refused") },
 		})
 		for range 3 {

@@ -17,7 +17,10 @@ import (
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	DisableDNS()
+	goleak.VerifyTestMain(m)
+}
 
 func TestServersAreDistinct(t *testing.T) {
 	addrs, runs := make(map[string]bool), make(map[string]bool)

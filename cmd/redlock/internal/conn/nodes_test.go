@@ -66,4 +66,7 @@ func flagsFor(timeout time.Duration, addresses ...string) Flags {
 	return Flags{config: connect.Config{Addresses: addresses, Manager: redlock.Config{OperationTimeout: timeout}}}
 }
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	redistest.DisableDNS()
+	goleak.VerifyTestMain(m)
+}
