@@ -50,10 +50,10 @@ func TestIdleJobsCostOneCommandAMinuteTogether(t *testing.T) {
 		w.start(0, jobs[:10]...)
 		w.start(0, jobs[10:]...)
 		w.sleepUntil(5*time.Minute + time.Second)
-		before := w.servers[0].CommandCount()
+		before := w.commandCount()
 		time.Sleep(10 * time.Minute)
 		const logins = 10
-		if n := w.servers[0].CommandCount() - before; n > 2*(idleCommands(10*time.Minute)+logins) {
+		if n := w.commandCount() - before; n > 2*(idleCommands(10*time.Minute)+logins) {
 			t.Errorf("%d commands in ten minutes", n)
 		}
 	})

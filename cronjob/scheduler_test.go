@@ -22,10 +22,10 @@ func TestTickRunsOnceWhateverTheClocksAndSendsNothingInBetween(t *testing.T) {
 		w.start(0, w.job(hourly, 0))
 		r := w.start(time.Second, w.job(hourly, 0))
 		w.sleepUntil(10*time.Hour + time.Minute)
-		before := w.servers[0].CommandCount()
+		before := w.commandCount()
 		w.sleepUntil(11*time.Hour - time.Minute)
 		w.wantRuns(time.Hour, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10)
-		if n := w.servers[0].CommandCount() - before; n > 2*idleCommands(58*time.Minute) {
+		if n := w.commandCount() - before; n > 2*idleCommands(58*time.Minute) {
 			t.Errorf("%d commands between two ticks", n)
 		}
 		if got := r.metric("last_success_timestamp_seconds"); got != float64(w.midnight.Unix()+36000) {

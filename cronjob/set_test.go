@@ -27,12 +27,12 @@ func TestSettingTheSameJobAgainSendsNothingAndKeepsThePhase(t *testing.T) {
 	inBothModes(t, func(t *testing.T, w *world) {
 		r := w.start(0, w.job(Every(time.Hour), 0))
 		time.Sleep(time.Minute)
-		before := w.servers[0].CommandCount()
+		before := w.commandCount()
 		for range 50 {
 			setOn(t, w.job(Every(time.Hour), 0), r)
 			time.Sleep(time.Minute)
 		}
-		if n := w.servers[0].CommandCount() - before; n > idleCommands(50*time.Minute) {
+		if n := w.commandCount() - before; n > idleCommands(50*time.Minute) {
 			t.Errorf("%d commands", n)
 		}
 		if err := r.scheduler.Set(Job{Name: "job"}); err == nil {

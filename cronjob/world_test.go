@@ -78,6 +78,12 @@ func inBothModes(t *testing.T, test func(*testing.T, *world)) {
 
 func (w *world) sleepUntil(d time.Duration) { time.Sleep(time.Until(w.midnight.Add(d))) }
 
+// commandCount returns how many commands the first node has executed, including those that are due now.
+func (w *world) commandCount() int {
+	synctest.Wait()
+	return w.servers[0].CommandCount()
+}
+
 // job returns one whose runs are noted, and take d.
 func (w *world) job(s Schedule, d time.Duration) Job {
 	return Job{Name: "job", Schedule: s, Run: func(ctx context.Context, tick time.Time, fence uint64) error {
