@@ -69,6 +69,7 @@ func TestRefusalAfterALostCommandTakesOneRoundTrip(t *testing.T) {
 		p := w.instance(t, redlock.Config{Attempts: 1})
 		p.warmUp(t)
 		must.Succeed(t, w.instance(t, redlock.Config{}).NewLock("k").TryLock(t.Context()))
+		synctest.Wait() // The holder must get its last node too: a grant there would have to be undone.
 		refusalTime := func() time.Duration {
 			p.each(func(l *bubble.Link) { l.Delay(bubble.ToClient, roundTrip) })
 			begin := time.Now()
