@@ -139,7 +139,7 @@ func (a *acquisition) collect(ctx context.Context, within time.Duration) (*votes
 		g := a.grants[answer.node]
 		a.t.fence = max(a.t.fence, g.fence)
 		v.Nodes[answer.node].TTL = g.ttl
-		return v.Count(answer.node, g.ok, answer.err) != quorum.Undecided
+		return v.Count(answer.node, g.ok, answer.err) != quorum.Undecided || a.awaitsOnlySilentNodes(v)
 	})
 	v.Close(a.unanswered)
 	return v, err

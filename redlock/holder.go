@@ -42,10 +42,21 @@ func (m *Manager) Holder(ctx context.Context, key string) (h Holder, held bool, 
 }
 
 // read reads the lease at key from every node, until a majority has the same acquisition, or no majority can. x may be nil.
-func (m *Manager) read(ctx context.Context, key string, x *exchange, prepare func(*peer, *transport.Command)) (*readingTally, error) {
+func (m *Manager) read(ctx context.Context, key string, x *exchange, prepare func(*peer, *transport.Command)) (s *readingTally, err error) {
 	if key == "" {
 		return nil, invalid("key", `""`, "a lease needs a name")
 	}
+	stop := m.repeatTies(ctx, m.timeout(), func() bool {
+		s, err = m.readOnce(ctx, key, x, prepare)
+		return isTie(err)
+	})
+	if stop != nil {
+		return nil, failed("read", key, stop)
+	}
+	return s, err
+}
+
+func (m *Manager) readOnce(ctx context.Context, key string, x *exchange, prepare func(*peer, *transport.Command)) (*readingTally, error) {
 	if err := m.checkReady(ctx); err != nil {
 		return nil, failed("read", key, err)
 	}
@@ -60,7 +71,7 @@ func (m *Manager) read(ctx context.Context, key string, x *exchange, prepare fun
 			a.err = x.checkPlace(report)
 		}
 		r, err := parseReading(a)
-		return s.count(a.node, r, err) != quorum.Undecided
+		return s.count(a.node, r, err) != quorum.Undecided || ph.awaitsOnlySilentNodes(s.votes)
 	})
 	if err != nil {
 		return nil, failed("read", key, err)
