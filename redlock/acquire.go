@@ -86,7 +86,8 @@ func (l *Lock) beginAcquire(ctx context.Context) error {
 //
 // A refusal by a leftover does not count, as long as Redis responds quickly enough for another try.
 func (l *Lock) attempt(ctx context.Context, askTTL bool, last error) error {
-	err := l.acquireDespiteTies(ctx, askTTL, last)
+	vote := func() error { return l.acquireOnce(ctx, askTTL, last) }
+	err := l.m.repeatTies(ctx, l.timeout(), vote)
 	if !isRefusedByLeftover(err) {
 		return err
 	}
@@ -95,20 +96,10 @@ func (l *Lock) attempt(ctx context.Context, askTTL bool, last error) error {
 		if stop := l.m.sleep(ctx, repeats.Next(0, l.m.cfg.RetryDelay)); stop != nil {
 			return interruptedError(l.key, stop, err)
 		}
-		err = l.acquireDespiteTies(ctx, askTTL, err)
+		last = err
+		err = l.m.repeatTies(ctx, l.timeout(), vote)
 	}
 	return err
-}
-
-func (l *Lock) acquireDespiteTies(ctx context.Context, askTTL bool, last error) error {
-	stop := l.m.repeatTies(ctx, l.timeout(), func() bool {
-		last = l.acquireOnce(ctx, askTTL, last)
-		return isTie(last)
-	})
-	if stop != nil {
-		return interruptedError(l.key, stop, last)
-	}
-	return last
 }
 
 // acquireOnce asks the nodes for the lease, with a new token.

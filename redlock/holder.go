@@ -46,13 +46,10 @@ func (m *Manager) read(ctx context.Context, key string, x *exchange, prepare fun
 	if key == "" {
 		return nil, invalid("key", `""`, "a lease needs a name")
 	}
-	stop := m.repeatTies(ctx, m.timeout(), func() bool {
+	err = m.repeatTies(ctx, m.timeout(), func() (err error) {
 		s, err = m.readOnce(ctx, key, x, prepare)
-		return isTie(err)
+		return err
 	})
-	if stop != nil {
-		return nil, failed("read", key, stop)
-	}
 	return s, err
 }
 

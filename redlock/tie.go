@@ -3,6 +3,8 @@ package redlock
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/ndyakov/go-redlock/internal/backoff"
@@ -34,27 +36,18 @@ func isTie(err error) bool {
 	if !ok || len(q.NodeErrors) >= q.Required {
 		return false
 	}
-	for _, err := range q.NodeErrors {
-		if errors.As(err, new(transport.NoAnswer)) {
-			return true
-		}
-	}
-	return false
+	isSilence := func(err error) bool { return errors.As(err, new(transport.NoAnswer)) }
+	return slices.ContainsFunc(slices.Collect(maps.Values(q.NodeErrors)), isSilence)
 }
 
-// repeatTies calls vote until it is not tied, or timeout has passed. It returns an error only if ctx
-// or the Manager ends during a pause.
-func (m *Manager) repeatTies(ctx context.Context, timeout time.Duration, vote func() (isTied bool)) (stop error) {
+// repeatTies calls vote until it is not tied or timeout has passed, and returns its last error.
+func (m *Manager) repeatTies(ctx context.Context, timeout time.Duration, vote func() error) error {
 	began := time.Now()
-	if !vote() {
-		return nil
-	}
+	err := vote()
 	// The first vote may have used all its time to learn that a node is silent.
 	end := time.Now().Add(max(timeout-time.Since(began), timeout/4))
-	for ties := backoff.Collisions(0); time.Now().Before(end); {
-		if stop := m.sleep(ctx, min(ties.Next(0, timeout/2), time.Until(end))); stop != nil || !vote() {
-			return stop
-		}
+	for ties := backoff.Collisions(0); isTie(err) && time.Now().Before(end); err = vote() {
+		_ = m.sleep(ctx, min(ties.Next(0, timeout/2), time.Until(end))) // The vote reports a stop.
 	}
-	return nil
+	return err
 }
