@@ -23,7 +23,7 @@ var (
 	ErrLost = candidate.ErrLost
 
 	// ErrSteppedDown means that StepDown or RequestStepDown was called, or that a candidate with a better rank has asked for the lease.
-	// It may be wrapped with the reason, so use errors.Is. The lease is held until the work has returned.
+	// The lease is held until the work has returned.
 	ErrSteppedDown = candidate.ErrSteppedDown
 
 	// ErrUnhealthy means that Config.HealthCheck has failed too often. It also matches ErrSteppedDown.

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -36,37 +35,4 @@ func TestCheckThatFlapsEverywhereMovesOnlyALeaderThatNeverPasses(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		c.wantLeaders("leader", "follower")
 	})
-}
-
-func TestCauseOfAStepDownSaysWhy(t *testing.T) {
-	for want, depose := range map[string]func(c contest, leader *replica, broken *atomic.Bool){
-		"leader is stepping down: it cannot work: the API server does not answer": func(c contest, _ *replica, broken *atomic.Bool) {
-			c.join("follower", 0)
-			broken.Store(true)
-		},
-		"leader is stepping down: it was outranked: a candidate with a higher priority has joined": func(c contest, _ *replica, _ *atomic.Bool) {
-			c.join("follower", 2)
-		},
-		"leader is stepping down": func(c contest, leader *replica, _ *atomic.Bool) {
-			c.join("follower", 0)
-			if err := RequestStepDown(c.Context(), leader.m, "ns", "name"); err != nil {
-				c.Fatal(err)
-			}
-			time.Sleep(defaultRetry + time.Second/2) // The leader's rank must not keep a worse follower waiting.
-			c.wantLeaders("leader", "follower")
-		},
-	} {
-		t.Run(strings.TrimPrefix(want, "leader is stepping down"), func(t *testing.T) {
-			inContest(t, func(c contest) {
-				var broken atomic.Bool
-				leader := c.join("leader", 1, unless(&broken))
-				term := leader.term.Load()
-				depose(c, leader, &broken)
-				time.Sleep(20 * time.Second)
-				if cause := term.Cause(); !errors.Is(cause, ErrSteppedDown) || cause.Error() != want {
-					t.Errorf("the cause is %q, want %q", cause, want)
-				}
-			})
-		})
-	}
 }

@@ -58,6 +58,7 @@ func (e *Elector) lead(ctx context.Context, t *term, work func(context.Context))
 
 	// 1. Wait for a reason to stop, and tell the work.
 	t.Stop(t.AwaitStopCause(ctx))
+	reason := t.Explain(t.Cause()) // CanWork may pass again before the work returns.
 
 	// 2. Keep the lease until the work has returned, if possible: nobody else may lead before.
 	select {
@@ -73,7 +74,7 @@ func (e *Elector) lead(ctx context.Context, t *term, work func(context.Context))
 	if lost {
 		t.err = e.endLost(t)
 	} else {
-		t.err = e.endReleased(ctx, t)
+		t.err = e.endReleased(ctx, t, reason)
 	}
 }
 
@@ -93,10 +94,10 @@ func (e *Elector) endLost(t *term) error {
 }
 
 // endReleased releases the lease of a term whose work has returned, or leaves it to expire if ReleaseOnCancel is not set.
-func (e *Elector) endReleased(ctx context.Context, t *term) error {
+func (e *Elector) endReleased(ctx context.Context, t *term, reason string) error {
 	if !e.cfg.ReleaseOnCancel && !t.SteppedDown() {
 		t.LeaveToExpire()
-		e.logger.Info("Stopped leading: the lease is left to expire", "epoch", t.Epoch, "reason", t.Cause().Error())
+		e.logger.Info("Stopped leading: the lease is left to expire", "epoch", t.Epoch, "reason", reason)
 		return nil
 	}
 	err := t.Release(ctx)
@@ -104,6 +105,6 @@ func (e *Elector) endReleased(ctx context.Context, t *term) error {
 		e.logger.Info("Stopped leading: the release was not confirmed", "epoch", t.Epoch, "error", err.Error())
 		return fmt.Errorf("%w: %w", ErrLost, err)
 	}
-	e.logger.Info("Stopped leading: the lease is released", "epoch", t.Epoch, "reason", t.Cause().Error())
+	e.logger.Info("Stopped leading: the lease is released", "epoch", t.Epoch, "reason", reason)
 	return nil
 }

@@ -34,12 +34,12 @@ func meetFaults(t *testing.T, lease time.Duration) {
 		{func() { r.LetAnotherLead("", "job")() }, election.ErrSteppedDown},
 		{r.Cut, election.ErrLost},
 	} {
-		began, ended := make(chan struct{}), make(chan error)
+		began, ended := make(chan context.Context, 1), make(chan error)
 		go func() {
 			ended <- election.Lead(t.Context(), election.Config{Manager: r.Manager, Name: "job", Identity: "mine", LeaseDuration: lease},
-				func(ctx context.Context) error { close(began); <-ctx.Done(); return nil })
+				func(ctx context.Context) error { began <- ctx; <-ctx.Done(); return nil })
 		}()
-		<-began
+		work := <-began
 		l := r.AwaitLeader("", "job")
 		if l.Identity != "mine" || l.Epoch <= epoch {
 			t.Errorf("%v leads after epoch %d", l, epoch)
@@ -48,6 +48,9 @@ func meetFaults(t *testing.T, lease time.Duration) {
 		c.fault()
 		if err := <-ended; !errors.Is(err, c.want) {
 			t.Errorf("fault %d: %v, want %v", i, err, c.want)
+		}
+		if cause := context.Cause(work); cause != c.want {
+			t.Errorf("fault %d: the cause is %q, want exactly %q", i, cause, c.want)
 		}
 	}
 }

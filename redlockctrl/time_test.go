@@ -61,7 +61,7 @@ func TestStepDownReleasesTheLeaseOnlyAfterTheWaitForEvents(t *testing.T) {
 		if overlap := receive(t, returned).Sub(elected); overlap > 0 {
 			t.Errorf("the next leader begins %v before Start returns", overlap)
 		}
-		if !errors.Is(leader.result, election.ErrSteppedDown) {
+		if errors.Unwrap(leader.result) != election.ErrSteppedDown {
 			t.Errorf("Start returns %v", leader.result)
 		}
 	})

@@ -46,6 +46,19 @@ func (w *world) cutOffLeader() term {
 	return first
 }
 
+func TestLeaderThatIsCutOffHasABareCauseAndLogsTheReason(t *testing.T) {
+	inWorld(t, usual, func(w *world) {
+		first := w.cutOffLeader()
+		w.nextTerm()
+		if cause := context.Cause(first.ctx); cause != election.ErrSteppedDown {
+			w.t.Errorf("the cause is %q, want the bare ErrSteppedDown", cause)
+		}
+		if !first.by.hasLogged("it could not renew its Kubernetes Lease") {
+			w.t.Error("the log lacks the reason")
+		}
+	})
+}
+
 func TestWatchDogPassesWhileRedisCarriesTheLeader(t *testing.T) {
 	inWorld(t, usual, func(w *world) {
 		dog := leaderelection.NewLeaderHealthzAdaptor(time.Second)

@@ -65,3 +65,25 @@ func TestElectorThatCannotWorkIsReplacedByOneThatCan(t *testing.T) {
 		})
 	}
 }
+
+func TestStepDownForABetterCandidateHasABareCause(t *testing.T) {
+	cannotWork := func(cfg *resourcelock.Config, _ *leaderelection.LeaderElectionConfig) {
+		cfg.CanWork = func(context.Context) error { return errors.New("no database") }
+	}
+	for name, worse := range map[string]option{"Priority": withPriority(-1), "CanWork": cannotWork} {
+		t.Run(name, func(t *testing.T) {
+			redisnodes.InBoth(t, func(t *testing.T, s servers) {
+				a := newCandidate(t, s.Manager(t), "a", worse)
+				ctx, cancel := a.lock.Context(t.Context())
+				defer cancel()
+				a.runIn(t, ctx)
+				time.Sleep(leaseDuration)
+				newCandidate(t, s.Manager(t), "b", fast).runWithContext(t)
+				time.Sleep(2 * leaseDuration)
+				if cause := context.Cause(ctx); cause != resourcelock.ErrSteppedDown {
+					t.Errorf("the cause is %q, want the bare ErrSteppedDown", cause)
+				}
+			})
+		})
+	}
+}

@@ -2,6 +2,7 @@ package shards
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -29,7 +30,14 @@ func workUnless(broken *atomic.Bool) func(*Config) {
 
 func TestRequestToStepDownMovesTheShard(t *testing.T) {
 	for name, work := range map[string]func(context.Context, int) error{
-		"while Work runs":         func(ctx context.Context, _ int) error { <-ctx.Done(); return nil },
+		"while Work runs": func(ctx context.Context, _ int) error {
+			<-ctx.Done()
+			cause := context.Cause(ctx)
+			if errors.Is(cause, election.ErrSteppedDown) && cause != election.ErrSteppedDown {
+				t.Errorf("the cause is %q, want the bare ErrSteppedDown", cause)
+			}
+			return nil
+		},
 		"after Work has returned": func(context.Context, int) error { return nil },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -92,7 +92,17 @@ func (t *Term) AwaitStopCause(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("%w: %w", ErrStopping, context.Cause(ctx))
 	}
-	return t.ExplainStepDown(t.StopCause())
+	return t.StopCause()
+}
+
+// Explain returns the text of a cause for the log, with the failure of CanWork at a step-down.
+// The cause itself stays bare, because programs compare it with ==.
+func (t *Term) Explain(cause error) string {
+	failure := context.Cause(t.candidate.ability.Unhealthy())
+	if cause == ErrSteppedDown && failure != nil {
+		return fmt.Sprintf("%v: it cannot work: %v", cause, failure)
+	}
+	return cause.Error()
 }
 
 // SteppedDown reports whether this leader gives way to others, by itself or because it was asked to.

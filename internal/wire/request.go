@@ -10,7 +10,7 @@ import (
 type Request struct {
 	Rank       int64 // A higher rank is better.
 	HasRank    bool
-	HasYielded bool   // The candidate has left the free lease to better ones for long enough. A read then adds no rank.
+	HasYielded bool   // The candidate has left the free lease to better ones for long enough.
 	Identity   string // It names a reader, which may be the successor that the lease is reserved for.
 
 	// IsSecondary says that another store decides who leads. AddressTTL and ReplicaAcks then do not apply, a read asks no holder to step

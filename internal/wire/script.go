@@ -41,7 +41,7 @@ var (
 	RenewCopy      = load("141fa46037a4e5599ace787f1ae3d97bd0ae7403", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "renew_copy")
 	delayedRelease = load("6c45937d9b8175d38e6890d966761baf2507b342", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "delayed_release")
 	Notice         = load("bf5fa5ed881bb23974b6cb995a38c6199c68d3bd", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "lib/history", "notice")
-	delayedRead    = load("795db260da53e63fbbd544efbc19cd9c2f04fb63", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "delayed_read")
+	delayedRead    = load("6000cf6bc0bb087e1464852a5ef0cad0eadf9cec", "lib/lease", "lib/counter", "lib/timer", "lib/node", "lib/delay", "lib/rank", "delayed_read")
 )
 
 // Delayed has the variants of scripts for a lease with a lock delay. They take the same arguments and then Evidence, and return a

@@ -35,12 +35,12 @@ func (l *Lock) diagnose(t *term, reason error) cause {
 	return asked
 }
 
-// explainStepDown adds the reason to a bare ErrSteppedDown, if this process knows it.
-func (t *term) explainStepDown(cause error) error {
+// explainStepDown returns the text of a cause for the log, with the reason if it is known.
+func (t *term) explainStepDown(cause error) string {
 	if both, hasBoth := t.Lease.(*orLeaseTerm); hasBoth && cause == candidate.ErrSteppedDown {
 		if failure := both.whyCutOff(); failure != nil {
-			return fmt.Errorf("%w: it could not renew its Kubernetes Lease: %v", cause, failure)
+			return fmt.Sprintf("%v: it could not renew its Kubernetes Lease: %v", cause, failure)
 		}
 	}
-	return t.ExplainStepDown(cause)
+	return t.Explain(cause)
 }

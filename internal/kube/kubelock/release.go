@@ -24,7 +24,7 @@ func (l *Lock) stepDownIfAsked(t *term) {
 // stepDown tells the work of t to stop. Without a context that we can cancel, the elector leads on.
 func (l *Lock) stepDown(t *term, cause error) {
 	why := l.diagnose(t, cause)
-	cause = t.explainStepDown(cause)
+	reason := t.explainStepDown(cause)
 	l.mu.Lock()
 	isDue := t.led && l.term == t && t.end.why == notEnding
 	if isDue && l.wouldCancel(cause) {
@@ -38,7 +38,7 @@ func (l *Lock) stepDown(t *term, cause error) {
 	isNews := t.Cause() == nil
 	t.Stop(cause)
 	if l.cancelContexts(t, cause); isNews {
-		l.info("Asked to step down", "epoch", t.Epoch, "reason", cause.Error())
+		l.info("Asked to step down", "epoch", t.Epoch, "reason", reason)
 	}
 }
 

@@ -3,7 +3,7 @@ local caller = evidence(unpack(ARGV))
 
 local node, err = check_node(caller)
 if err then return err end
-if not caller.has_yielded then add_rank(node, caller) end -- a leader that steps down only compares its rank
+add_rank(node, caller)
 node.better = count_better(node, caller)
 node.admitted = is_successor(node, caller.identity)
 node.passed_over = successor_of(node) and not node.admitted
