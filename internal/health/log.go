@@ -6,7 +6,7 @@ import (
 	"github.com/ndyakov/go-redlock/internal/outage"
 )
 
-// stateLog logs when a check begins to fail or to pass, but only once a minute if it flaps.
+// stateLog logs when a check begins to fail or to pass, but less often while it flaps.
 type stateLog struct {
 	cfg     *Config
 	flaps   outage.Flaps

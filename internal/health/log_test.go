@@ -22,7 +22,13 @@ func TestLogNamesEachSingleOutageAndSumsUpFlaps(t *testing.T) {
 		"two outages": {"pffp" + quiet + "fp", []string{"2s down 1", "6s up", "1m18s down 1", "1m20s up"}},
 		"flaps that end well": {
 			strings.Repeat("fp", 40) + quiet, []string{"0s down 1", "2s up", "1m2s up 15", "2m2s up 15", "3m2s up 9"}},
-		"flaps that end badly": {"fpfp" + strings.Repeat("f", 70), []string{"0s down 1", "2s up", "1m2s down 2"}},
+		"flaps that end badly": {"fpfp" + strings.Repeat("f", 70), []string{"0s down 1", "2s up", "18s down 2"}},
+		"a blip, and then a long outage": {
+			"fppppp" + strings.Repeat("f", 10) + quiet, []string{"0s down 1", "2s up", "22s down 1", "32s up"}},
+		"flaps that end a logged outage": {
+			"fpfpffffffpfp" + quiet, []string{"0s down 1", "2s up", "18s down 2", "34s up 1"}},
+		"a blip every 16s": {
+			strings.Repeat("fppppppp", 8), []string{"0s down 1", "2s up", "1m2s up 3", "2m2s up 4"}},
 		"flaps until the stop": {"fpfpf", []string{"0s down 1", "2s up", "9s down 2"}},
 	} {
 		t.Run(name, func(t *testing.T) {
