@@ -17,6 +17,7 @@ import (
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/scan"
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/status"
 	"github.com/ndyakov/go-redlock/internal/candidate"
+	"github.com/ndyakov/go-redlock/internal/textfile"
 )
 
 const maxSamples = 1_000_000
@@ -75,6 +76,7 @@ For OrLease it has "orLease", and "carriesLeader" if that is true.`,
 					return exit.UsageError(err)
 				}
 			}
+			textfile.KeepPipes() // Some checks open the connection again.
 			c, err := g.open(cmd.Context())
 			if err != nil {
 				return err

@@ -12,14 +12,26 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"unicode/utf16"
 )
 
 const maxSize = 1 << 20
 
+var (
+	keepsPipes atomic.Bool
+	pipesMu    sync.Mutex
+	pipes      = make(map[string][]byte) // by path
+)
+
+// KeepPipes makes Read remember what a pipe has given. It is for a short-lived process that opens
+// the same settings again: a second read would hang, or find nothing.
+func KeepPipes() { keepsPipes.Store(true) }
+
 // Read returns the text of a file in UTF-8 or UTF-16, without a byte order mark. Its errors name neither the file nor its content.
 func Read(path string) (string, error) {
-	b, err := readBounded(path)
+	b, err := readOrRecall(path)
 	if e := (*fs.PathError)(nil); errors.As(err, &e) {
 		err = e.Err
 	}
@@ -34,6 +46,18 @@ func Read(path string) (string, error) {
 		return fromUTF16(b[2:], binary.BigEndian), nil
 	}
 	return strings.TrimPrefix(string(b), "\ufeff"), nil
+}
+
+func readOrRecall(path string) (b []byte, err error) {
+	if info, err := os.Stat(path); !keepsPipes.Load() || err != nil || info.Mode().IsRegular() {
+		return readBounded(path)
+	}
+	pipesMu.Lock()
+	defer pipesMu.Unlock()
+	if pipes[path] == nil {
+		pipes[path], err = readBounded(path)
+	}
+	return pipes[path], err
 }
 
 func readBounded(path string) ([]byte, error) {
