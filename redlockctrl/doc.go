@@ -43,9 +43,8 @@
 // # When a term ends
 //
 // A manager leads for one term. [Manager.Start] returns [election.ErrLost] if the leader has lost its lease, and [election.ErrSteppedDown]
-// if it has handed over to another replica. If no renewal succeeds within the RenewDeadline, the error
-// is usually controller-runtime's own "leader election lost". Exit after any error: Kubernetes
-// restarts the process as a follower.
+// if it has handed over to another replica. Exit after any error: Kubernetes restarts the process
+// as a follower.
 //
 // # Fencing
 //

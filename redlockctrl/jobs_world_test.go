@@ -70,6 +70,7 @@ type jobPod struct {
 	Manager
 	jobs   *cronjob.Scheduler
 	api    *leaseserver.Client
+	link   *bubble.Link // to Redis
 	logger logr.Logger
 	fault  atomic.Int32
 	stop   func() // It returns when Start has.
@@ -85,7 +86,8 @@ func (w *jobWorld) start(c Config, changes ...func(*jobPod)) *jobPod {
 	for _, change := range changes {
 		change(p)
 	}
-	leases, err := redlock.NewSingle(bubble.NewLink(w.redis).Client(w.t))
+	p.link = bubble.NewLink(w.redis)
+	leases, err := redlock.NewSingle(p.link.Client(w.t))
 	if err != nil {
 		w.t.Fatal(err)
 	}

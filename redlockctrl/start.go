@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/ndyakov/go-redlock/internal/candidate"
 	"github.com/ndyakov/go-redlock/internal/kube/kubelock"
+	"github.com/ndyakov/go-redlock/redlock"
 )
 
 // lossGrace is how long the Runnables have after a loss. If they return in time the lost lease is released, and the next leader need
@@ -29,7 +31,7 @@ const lossGrace = 250 * time.Millisecond
 // When the lease is lost, Start waits only 250ms for the Runnables, and returns [election.ErrLost]. If a Runnable is still running, the
 // lease is not released, and the next leader waits until it expires. Keep GracefulShutdownTimeout above 250ms, or controller-runtime
 // releases the lease while work is running. If no renewal succeeds within the RenewDeadline, the
-// error is usually controller-runtime's own "leader election lost", which does not match ErrLost.
+// error matches ErrLost too, and has controller-runtime's text "leader election lost".
 func (m *Manager) Start(ctx context.Context) error {
 	if m.hasStarted.Swap(true) {
 		return errors.New("redlockctrl: manager already started")
@@ -69,13 +71,26 @@ func (m *Manager) Start(ctx context.Context) error {
 	return explainLoss(leading, m.runUntilLoss(ctx, leading))
 }
 
-// explainLoss adds the reason for a loss to the manager's error, which is often the last line that a process logs.
+// electionLost is the text of controller-runtime's error when its elector stops.
+const electionLost = "leader election lost"
+
+// explainLoss makes the manager's error match ErrLost, and adds the reason for the loss. That error
+// is often the last line that a process logs.
 func explainLoss(leading context.Context, err error) error {
 	t := candidate.From(leading)
 	if err == nil || t.Lease == nil || !errors.Is(context.Cause(leading), candidate.ErrLost) {
 		return err
 	}
-	if why := t.WhyLost(); why != nil && !errors.Is(err, why) {
+	why := t.WhyLost()
+	// At the RenewDeadline the elector and the Runnables all fail, and any of them may be first.
+	hasGivenUp := why != nil && t.Cause() == nil && !errors.Is(t.Lease.Err(), redlock.ErrLockLost)
+	if hasGivenUp && !strings.Contains(err.Error(), electionLost) {
+		err = fmt.Errorf("%s: %w", electionLost, err)
+	}
+	if strings.Contains(err.Error(), electionLost) {
+		err = fmt.Errorf("%w%.0w", err, candidate.ErrLost) // Programs compare the text, so it stays.
+	}
+	if why != nil && !errors.Is(err, why) {
 		return fmt.Errorf("%w: %v", err, why)
 	}
 	return err

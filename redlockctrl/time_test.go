@@ -3,6 +3,8 @@ package redlockctrl
 import (
 	"context"
 	"errors"
+	"reflect"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,6 +41,60 @@ func TestStartReturnsAQuarterSecondAfterALossWhileWorkRuns(t *testing.T) {
 		p.running.Wait()
 		if took := time.Since(lost); took > time.Second/4 || !errors.Is(p.result, election.ErrLost) {
 			t.Errorf("Start returns %v after %v", p.result, took)
+		}
+	})
+}
+
+// drainErrors ends the goroutines that controller-runtime leaks after its RenewDeadline, which a
+// bubble does not allow. They send their errors to a channel that nobody reads any more.
+func (p *jobPod) drainErrors() {
+	field := reflect.ValueOf(p.Manager.Manager).Elem().FieldByName("errChan")
+	errs := *(*chan error)(field.Addr().UnsafePointer())
+	for {
+		select {
+		case <-errs:
+		case <-time.After(time.Minute):
+			return
+		}
+	}
+}
+
+func TestErrorAtTheRenewDeadlineMatchesErrLostAndKeepsItsText(t *testing.T) {
+	for name, afterTheEnd := range map[string]func(context.Context) error{
+		"the work returns nil":      func(context.Context) error { return nil },
+		"the work returns an error": context.Context.Err,
+		"the work is slow":          func(context.Context) error { time.Sleep(time.Second); return nil },
+	} {
+		t.Run(name, func(t *testing.T) {
+			for range 5 { // The elector and the Runnables race to report the end.
+				synctest.Test(t, func(t *testing.T) {
+					p := newJobWorld(t, time.Hour).start(Config{Durable: true})
+					must.Succeed(t, p.Add(manager.RunnableFunc(func(ctx context.Context) error {
+						<-ctx.Done()
+						return afterTheEnd(ctx)
+					})))
+					p.link.Cut()
+					p.running.Wait()
+					hasText := strings.HasPrefix(p.result.Error(), "leader election lost: ")
+					if !errors.Is(p.result, election.ErrLost) || !hasText {
+						t.Errorf("Start returns %q", p.result)
+					}
+					p.drainErrors()
+				})
+			}
+		})
+	}
+}
+
+func TestFailureOfARunnableIsNoLossEvenAfterAFailedRenewal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newJobWorld(t, time.Hour).start(Config{Durable: true})
+		p.link.Cut()
+		time.Sleep(5 * time.Second)
+		failure := errors.New("no database")
+		must.Succeed(t, p.Add(manager.RunnableFunc(func(context.Context) error { return failure })))
+		if p.running.Wait(); !errors.Is(p.result, failure) || errors.Is(p.result, election.ErrLost) {
+			t.Errorf("Start returns %q", p.result)
 		}
 	})
 }
