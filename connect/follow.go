@@ -164,7 +164,8 @@ func isPrimary(ctx context.Context, c *redis.Client) bool {
 	pipe := c.Pipeline()
 	ping, hello := pipe.Ping(ctx), pipe.Hello(ctx, 3, "", "", "")
 	_, _ = pipe.Exec(ctx) // A failed command has an empty value.
-	return ping.Val() == "PONG" && hello.Val()["role"] != "replica"
+	role, _ := hello.Val()["role"].(string)
+	return ping.Val() == "PONG" && !wire.IsReplicaRole(role)
 }
 
 // hasLostAnIP reports whether one of the connections is to an IP that the host no longer has.

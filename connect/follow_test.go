@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/alicebob/miniredis/v2"
+	"github.com/alicebob/miniredis/v2/server"
 	"github.com/redis/go-redis/v9"
 	"go.uber.org/goleak"
 
@@ -159,6 +161,23 @@ func TestWithoutInfoOnlyTheIPTellsAMove(t *testing.T) {
 	defer conn.Close()
 	if !hasMoved(t, f) {
 		t.Error("it has not moved, and the host has lost the IP of a connection")
+	}
+}
+
+func TestRoleSlaveInHelloIsNoPrimary(t *testing.T) {
+	for role, want := range map[string]bool{"master": true, "replica": false, "slave": false} {
+		s := miniredis.RunT(t)
+		s.Server().SetPreHook(func(peer *server.Peer, command string, _ ...string) bool {
+			if command == "HELLO" { // Kvrocks says "slave".
+				peer.WriteStrings([]string{"role", role})
+			}
+			return command == "HELLO"
+		})
+		client := redis.NewClient(&redis.Options{Addr: s.Addr()})
+		if got := isPrimary(t.Context(), client); got != want {
+			t.Errorf("the role %s is that of a primary: %t, want %t", role, got, want)
+		}
+		must.Succeed(t, client.Close())
 	}
 }
 

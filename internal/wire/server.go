@@ -21,7 +21,10 @@ func ParseInfo(text string) Info {
 }
 
 // IsReplica reports whether a replica has sent the reply.
-func (i Info) IsReplica() bool { return i["role"] == "slave" || i["role"] == "replica" }
+func (i Info) IsReplica() bool { return IsReplicaRole(i["role"]) }
+
+// IsReplicaRole takes the role in INFO or HELLO. Kvrocks says "slave" in both.
+func IsReplicaRole(role string) bool { return role == "slave" || role == "replica" }
 
 // Server says who a server is. Redis shows two IDs in INFO. Other servers show only one of them, or fill one with zeros, which is
 // no ID. Then the other ID stands in for it. The zero value is a server without an ID.

@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
+	"github.com/ndyakov/go-redlock/internal/testkit/must"
 	"github.com/ndyakov/go-redlock/internal/testkit/process"
 	"github.com/ndyakov/go-redlock/internal/testkit/redistest"
 	"github.com/ndyakov/go-redlock/internal/testkit/wait"
@@ -34,6 +37,25 @@ func startKvrocks(t *testing.T) string {
 	wait.ForSuccess(t, "Kvrocks answers", func() error { return m.Probe(t.Context(), "probe", "") })
 	t.Logf("started Kvrocks at %s", address)
 	return address
+}
+
+func TestKvrocksReplicaBehindTheAddressIsFoundByDoctor(t *testing.T) {
+	primary, replica := startKvrocks(t), startKvrocks(t)
+	host, port, _ := net.SplitHostPort(primary)
+	toPrimary := redis.NewClient(&redis.Options{Addr: primary})
+	defer toPrimary.Close()
+	toReplica := redis.NewClient(&redis.Options{Addr: replica})
+	defer toReplica.Close()
+	must.Succeed(t, toReplica.Do(t.Context(), "SLAVEOF", host, port).Err())
+	wait.For(t, "the replica connects", func() bool {
+		return strings.Contains(toPrimary.Info(t.Context()).Val(), "connected_slaves:1")
+	})
+	service := redistest.NewProxy(t, primary)
+	service.Retarget(primary, replica)
+	doctor := exec.CommandContext(t.Context(), commandPath, "doctor", "--redis", service.Addr(), "--timeout", "1m")
+	if out, err := doctor.CombinedOutput(); !strings.Contains(string(out), "also to replicas") {
+		t.Errorf("doctor says (%v):\n%s", err, out)
+	}
 }
 
 func TestKvrocksRunsElectionsAndJobs(t *testing.T) {

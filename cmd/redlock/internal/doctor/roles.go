@@ -7,6 +7,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ndyakov/go-redlock/cmd/redlock/internal/conn"
+	"github.com/ndyakov/go-redlock/internal/wire"
 )
 
 // roleTries is how many connections are asked for their server's role. With a primary and one
@@ -31,13 +32,15 @@ func (n *nodeCheck) checkRoles(ctx context.Context, c *conn.Connection, index in
 	if kindOf([]conn.Node{n.Node}) != oneServer || !slices.ContainsFunc(n.servers, mayReplicate) {
 		return
 	}
-	seen := make(map[string]bool)
+	var hasPrimary, hasReplica bool
 	for range roleTries {
 		role, err := askRole(ctx, c, index)
 		if err != nil {
 			return // Other checks report a server that fails.
 		}
-		if seen[role] = true; seen["master"] && seen["replica"] {
+		hasPrimary = hasPrimary || role == "master"
+		hasReplica = hasReplica || wire.IsReplicaRole(role)
+		if hasPrimary && hasReplica {
 			// The other results depend on which server each connection has reached.
 			n.report = Report{Servers: n.report.Servers}
 			n.rejectAddress(findingOfMixedRoles, setupOfMixedRoles)
