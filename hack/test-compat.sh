@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 GO=${GO:-go}
-releases="554a870 a946469 74d4490 9e2fcc6 18cc745 c208dc3 d469850 5499013"
+releases="554a870 a946469 74d4490 9e2fcc6 18cc745 c208dc3 d469850 5499013 6ae6bc7"
 case ${PART:-} in
 "") ;;
 newest) releases=${releases##* } ;;
