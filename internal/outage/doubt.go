@@ -9,6 +9,9 @@ const Patience = 25 * time.Second
 // Each incident causes doubt for doubtPerIncident, and these times add up to maxDoubt.
 const doubtPerIncident, maxDoubt = time.Minute, 5 * time.Minute
 
+// loneReadDoubt replaces doubtPerIncident for one bad read, unless more trouble follows.
+const loneReadDoubt = 15 * time.Second
+
 // Doubt is a follower's memory of its own requests that went badly. While it lasts, the follower
 // cannot tell the leader's failures from a fault that all replicas share.
 //
@@ -16,10 +19,16 @@ const doubtPerIncident, maxDoubt = time.Minute, 5 * time.Minute
 type Doubt struct {
 	left      time.Duration
 	wentBadly bool // The last request did.
+	isLone    bool // All of left comes from one read.
 }
 
 // Lasts reports whether a request went badly not long ago.
-func (d *Doubt) Lasts() bool { return d.left > 0 }
+func (d *Doubt) Lasts() bool {
+	if d.isLone {
+		return doubtPerIncident-d.left < loneReadDoubt
+	}
+	return d.left > 0
+}
 
 // Pass records that time has passed.
 func (d *Doubt) Pass(passed time.Duration) { d.left = max(d.left-passed, 0) }
@@ -34,11 +43,20 @@ func (d *Doubt) Record(wentWell bool) {
 		d.addIncident()
 	}
 	d.wentBadly = !wentWell
+	d.isLone = d.isLone && wentWell
+}
+
+// RecordRead is Record for a request that is sent so often that one bad result shows no overload.
+func (d *Doubt) RecordRead(wentWell bool) {
+	isFirst := !wentWell && d.left == 0
+	d.Record(wentWell)
+	d.isLone = d.isLone || isFirst
 }
 
 // Prolong records a sign that the trouble goes on. Without a doubt, such a sign causes none.
 func (d *Doubt) Prolong() {
-	if d.Lasts() {
+	if d.left > 0 {
+		d.isLone = false
 		d.addIncident()
 	}
 }

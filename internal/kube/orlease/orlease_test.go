@@ -95,14 +95,21 @@ func TestTrialBeginsLaterWhileTheFollowerHasDoubt(t *testing.T) {
 		f.RecordLease(next)
 	}
 	aMinutePasses := func(f *Follower) { f.Pass(time.Minute) }
-	const usual, patient = 10 * time.Second, 35 * time.Second
+	aHalfMinutePasses := func(f *Follower) {
+		f.RecordReadTime(true, 0)
+		f.Pass(30 * time.Second)
+	}
+	const usual, wary, patient = 10 * time.Second, 15 * time.Second, 35 * time.Second
 	for name, c := range map[string]struct {
 		before []func(*Follower)
 		want   time.Duration
 	}{
 		"a read of 1.5s":              {[]func(*Follower){func(f *Follower) { f.RecordReadTime(true, 1500*time.Millisecond) }}, usual},
-		"a slow read":                 {[]func(*Follower){slowRead}, patient},
-		"a failed read":               {[]func(*Follower){func(f *Follower) { f.RecordReadTime(false, 0) }}, patient},
+		"a slow read":                 {[]func(*Follower){slowRead}, wary},
+		"two slow reads in a row":     {[]func(*Follower){slowRead, slowRead}, patient},
+		"two slow reads 30s apart":    {[]func(*Follower){slowRead, aHalfMinutePasses, slowRead}, patient},
+		"a slow read 30s ago":         {[]func(*Follower){slowRead, aHalfMinutePasses}, usual},
+		"a failed read":               {[]func(*Follower){func(f *Follower) { f.RecordReadTime(false, 0) }}, wary},
 		"a slow write":                {[]func(*Follower){func(f *Follower) { f.RecordWrite(true, 5*time.Second) }}, patient},
 		"a slow read a minute ago":    {[]func(*Follower){slowRead, aMinutePasses}, usual},
 		"late renewals alone":         {[]func(*Follower){lateRenewal, lateRenewal}, usual},

@@ -42,7 +42,7 @@ func (f *Follower) trialLength() time.Duration { return f.Lease.LeaseDuration - 
 
 // RecordReadTime records how a read of the Lease went. A new doubt ends a trial that has begun.
 func (f *Follower) RecordReadTime(isAnswered bool, took time.Duration) {
-	f.Doubt.Record(isAnswered && !f.isSlow(took))
+	f.Doubt.RecordRead(isAnswered && !f.isSlow(took))
 	if f.Answered < f.trialStart() {
 		f.Trial.Writes = 0
 	}
@@ -66,7 +66,8 @@ func (f *Follower) RecordWrite(isConfirmed bool, took time.Duration) {
 // recordRenewal is called before a new version of the Lease replaces the old. A late renewal shows
 // that the trouble goes on. If only writes fail, a follower that waits has no other sign of that.
 func (f *Follower) recordRenewal() {
-	if f.Answered >= f.renewDeadline() {
+	isFirstRead := f.Lease.Version == ""
+	if !isFirstRead && f.Answered >= f.renewDeadline() {
 		f.Doubt.Prolong()
 	}
 }

@@ -98,6 +98,22 @@ func TestOverloadThatAllShareEndsNoTerm(t *testing.T) {
 	}
 }
 
+func TestOneSlowReadDoesNotDelayTheTakeoverFromALeaderThatIsCutOffLater(t *testing.T) {
+	const cutAt = 30 * second
+	for _, o := range []operator{pair, trio} {
+		p := o.meets(slowAPI(followers, 2100*time.Millisecond, retryPeriod),
+			fault{kind: apiAway, target: leader, at: cutAt, lasts: time.Minute})
+		forEachPhase(t, p, func(h *history) string {
+			if len(h.terms) < 2 {
+				return "nobody has taken over"
+			}
+			took := h.terms[1].works.from - h.strikes[1].from
+			t.Logf("%v: the next leader begins after %v", o, took)
+			return unless(took < 25*second, "the next leader is late")
+		})
+	}
+}
+
 func TestShortLeaseResendsInTimeAfterASlowAnswer(t *testing.T) {
 	p := shortPair.meets(slowAPI(everyPod, 3*second, 10*second),
 		fault{kind: apiHangs, target: everyPod, at: 10 * second, lasts: 3 * second},
