@@ -86,8 +86,12 @@ func (l *Lock) beginAcquire(ctx context.Context) error {
 //
 // A refusal by a leftover does not count, as long as Redis responds quickly enough for another try.
 func (l *Lock) attempt(ctx context.Context, askTTL bool, last error) error {
+	repeatFor := min(l.timeout(), l.acquisitionTime())
+	if isTie(last) { // A tie that outlasts the repeats is no collision.
+		repeatFor = 0
+	}
 	vote := func() error { return l.acquireOnce(ctx, askTTL, last) }
-	err := l.m.repeatTies(ctx, l.timeout(), vote)
+	err := l.m.repeatTies(ctx, repeatFor, vote)
 	if !isRefusedByLeftover(err) {
 		return err
 	}
@@ -97,13 +101,16 @@ func (l *Lock) attempt(ctx context.Context, askTTL bool, last error) error {
 			return interruptedError(l.key, stop, err)
 		}
 		last = err
-		err = l.m.repeatTies(ctx, l.timeout(), vote)
+		err = l.m.repeatTies(ctx, repeatFor, vote)
 	}
 	return err
 }
 
 // acquireOnce asks the nodes for the lease, with a new token.
 func (l *Lock) acquireOnce(ctx context.Context, askTTL bool, last error) error {
+	if stop := l.m.checkReady(ctx); stop != nil {
+		return interruptedError(l.key, stop, last)
+	}
 	floor, err := l.fenceFloor(ctx)
 	if err != nil {
 		return err

@@ -21,7 +21,7 @@ func (ph *phase) awaitsOnlySilentNodes(v *votes) bool {
 	answered := 0
 	for i, n := range v.Nodes {
 		switch {
-		case !n.Answered && ph.m.peers[i].MayAnswerWithin(ph.timeout):
+		case !n.Answered && !ph.m.peers[i].IsSilent(ph.timeout):
 			return false
 		case n.Answered && n.Err == nil:
 			answered++

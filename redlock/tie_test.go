@@ -21,11 +21,11 @@ func (w world) warmInstance(t *testing.T) *instance {
 	return p
 }
 
-// silenceLastNode also lets a command to that node fail, so that p knows.
+// silenceLastNode also leaves a command to that node unanswered, so that p knows.
 func (p *instance) silenceLastNode(t *testing.T) {
 	p.links[len(p.links)-1].Silence()
 	_, _, _ = p.Holder(t.Context(), "warm")
-	time.Sleep(time.Minute)
+	time.Sleep(time.Second)
 }
 
 // putForeignKey gives some nodes the key "k" of a client that never releases it.
@@ -141,18 +141,62 @@ func TestTieThatLastsFailsAtTheTimeoutAndKeepsNoKey(t *testing.T) {
 	})
 }
 
-func TestContextEndsTheRepeatsOfATie(t *testing.T) {
+func TestNodeThatRecoveredSomeTimeAgoBreaksATieInOneRoundTrip(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
+		const roundTrip = 150 * time.Millisecond
+		p := w.warmInstance(t)
+		p.links[2].Delay(bubble.Both, roundTrip/2)
+		p.links[2].Hold(bubble.Both)
+		_, _, _ = p.Holder(t.Context(), "warm")
+		time.Sleep(2 * time.Second)
+		p.links[2].Release(bubble.Both)
+		time.Sleep(1500 * time.Millisecond)
+		w.putForeignKey(t, 0)
+		began := time.Now()
+		must.Succeed(t, p.NewLock("k", redlock.WithAttempts(1)).TryLock(t.Context()))
+		if took := time.Since(began); took != roundTrip {
+			t.Errorf("TryLock has taken %v", took)
+		}
+	})
+}
+
+func TestRepeatsOfATieEndWithTheValidityOfAShortLease(t *testing.T) {
+	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
+		const ttl = 100 * time.Millisecond
 		p := w.warmInstance(t)
 		p.silenceLastNode(t)
 		w.putForeignKey(t, 0)
-		const limit = 100 * time.Millisecond
-		ctx, cancel := context.WithTimeout(t.Context(), limit)
-		defer cancel()
 		began := time.Now()
-		wantIs(t, p.NewLock("k").TryLock(ctx), context.DeadlineExceeded)
-		if took := time.Since(began); took != limit {
-			t.Errorf("TryLock has returned after %v", took)
+		err := p.NewLock("k", redlock.WithAttempts(1), redlock.WithExpiry(ttl)).TryLock(t.Context())
+		if wantIs(t, err, redlock.ErrNotAcquired); time.Since(began) > ttl {
+			t.Errorf("TryLock has taken %v", time.Since(began))
 		}
 	})
+}
+
+// The floor is read before each vote, and may come from the user's database.
+func TestWaiterInATieThatLastsVotesOnceInARetryDelay(t *testing.T) {
+	for _, limit := range []time.Duration{100 * time.Millisecond, 10 * time.Second} {
+		inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
+			p := w.warmInstance(t)
+			p.silenceLastNode(t)
+			w.putForeignKey(t, 0)
+			votes := 0
+			floor := redlock.WithFenceFloor(func(ctx context.Context) (uint64, error) {
+				votes++
+				return 0, ctx.Err()
+			})
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			defer cancel()
+			began := time.Now()
+			err := p.NewLock("k", redlock.WithQuorumFencing("counter"), floor).Lock(ctx)
+			wantIs(t, err, context.DeadlineExceeded)
+			if limit > defaultOperationTimeout {
+				wantIs(t, err, redlock.ErrNotAcquired)
+			}
+			if time.Since(began) != limit || strings.Contains(err.Error(), "floor") || votes > 70 {
+				t.Errorf("after %v and %d votes: %v", time.Since(began), votes, err)
+			}
+		})
+	}
 }

@@ -2,18 +2,23 @@ package transport
 
 import (
 	"math"
+	"sync"
 	"sync/atomic"
 	"time"
 )
 
 // health records how a node answers.
 type health struct {
-	// silentSince is when the node began to owe an answer. It is nil if the node owes none, and the zero Time if the last command failed
-	// without an answer.
-	silentSince atomic.Pointer[time.Time]
-
 	// slowest is the longest recent round trip, in nanoseconds. Each later round trip halves it.
 	slowest atomic.Int64
+
+	// latest is the last round trip, in nanoseconds.
+	latest atomic.Int64
+
+	mu        sync.Mutex
+	owedSince time.Time // The first command since the last result was sent at this time, if any.
+	resultAt  time.Time
+	hasFailed bool // The last result was no answer.
 }
 
 const (
@@ -27,10 +32,12 @@ const (
 
 // recordRoundTrip records the end of a batch that was sent at this time.
 func (h *health) recordRoundTrip(sent time.Time, err error) {
-	slowest := time.Duration(h.slowest.Load() / 2)
+	slowest, took := time.Duration(h.slowest.Load()/2), time.Since(sent)
 	if err == nil || IsReply(err) {
-		slowest = max(slowest, time.Since(sent))
+		slowest = max(slowest, took)
+		h.recordResult(true) // A reply such as NOSCRIPT ends no command, but the silence.
 	}
+	h.latest.Store(int64(took))
 	h.slowest.Store(int64(slowest))
 }
 
@@ -49,24 +56,39 @@ func lateTimeout(timeout time.Duration) time.Duration {
 }
 
 func (h *health) recordSend() {
-	if h.silentSince.Load() == nil {
-		now := time.Now()
-		h.silentSince.CompareAndSwap(nil, &now)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.owedSince.IsZero() {
+		h.owedSince = time.Now()
 	}
 }
 
 func (h *health) recordResult(isAnswer bool) {
-	if isAnswer {
-		h.silentSince.Store(nil)
-	} else {
-		h.silentSince.Store(new(time.Time))
-	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.owedSince, h.resultAt, h.hasFailed = time.Time{}, time.Now(), !isAnswer
+}
+
+// owesFor reports whether the node has owed an answer for d. The caller holds h.mu.
+func (h *health) owesFor(d time.Duration) bool {
+	return !h.owedSince.IsZero() && time.Since(h.owedSince) >= d
 }
 
 // MayAnswerWithin reports whether it is worth waiting that long for the node. It is not if its last command failed without an answer, if
 // it has answered nothing for the Timeout, or if its recent answers took longer.
 func (n *Node) MayAnswerWithin(limit time.Duration) bool {
-	since := n.health.silentSince.Load()
-	isDown := since != nil && time.Since(*since) >= n.Timeout
-	return !isDown && time.Duration(n.health.slowest.Load()) < limit
+	h := &n.health
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return !h.hasFailed && !h.owesFor(n.Timeout) && time.Duration(h.slowest.Load()) < limit
+}
+
+// IsSilent reports whether the node is failing to answer within limit right now. Unlike
+// MayAnswerWithin, it ignores old results, because the node may have recovered since.
+func (n *Node) IsSilent(limit time.Duration) bool {
+	h := &n.health
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	wentBadly := h.hasFailed || time.Duration(h.latest.Load()) >= limit
+	return h.owesFor(limit) || wentBadly && time.Since(h.resultAt) < n.Timeout
 }
