@@ -276,7 +276,11 @@ func (l *Lock) collided(ctx context.Context, err error) bool {
 	if l.m.Mode() == ModeSingle || !errors.As(err, &q) || q.delay > 0 || !q.Contended() && (!q.isSplit() || q.hasSilentNode()) {
 		return false
 	}
-	_, held, _ := l.m.Holder(ctx, l.key)
+	readings, err := l.m.readOnce(ctx, l.key, nil, prepareRead(l.key)) // A tie shows no holder.
+	if err != nil {
+		return true
+	}
+	_, held := readings.holder()
 	return !held
 }
 
