@@ -226,7 +226,7 @@ bad-days: redis-server ## what outages cost an operator with a Lease, Redis or b
 		-rows '$(value RUN)' -outage $(OUTAGE) $(TESTFLAGS)
 
 .PHONY: bench-peers
-bench-peers: redis-server ## compare with etcd, a Kubernetes Lease and lock libraries, 12 minutes (RUN=regexp: a part); writes docs/benchmarks.md and hack/bench/README.md
+bench-peers: redis-server ## compare with etcd, a Kubernetes Lease and lock libraries, 15 minutes (RUN=regexp: a part); writes docs/benchmarks.md and hack/bench/README.md
 	cd hack/bench && $(GO) run . -page ../../docs/benchmarks.md -details README.md -run '$(RUN)'
 
 .PHONY: bench-peers-check

@@ -75,7 +75,7 @@ func parse(args []string) (o options, err error) {
 	flags.IntVar(&o.size.Turns, "rounds", 0, fmt.Sprintf("how many rounds of what is measured in short turns (default %d, short %d); the others follow in proportion", fullRounds, shortRounds))
 	flags.BoolVar(&o.size.Short, "short", false, "measure all of it in a few minutes")
 	flags.BoolVar(&o.check, "check", false, fmt.Sprintf("fail when a scenario misses a limit by more than half in each of %d runs", mostRuns))
-	flags.StringVar(&o.page, "page", "", "write the table of elections into this Markdown `file`, between its marks, and results.json into the folder of its name")
+	flags.StringVar(&o.page, "page", "", "write the tables for users into this Markdown `file`, between its marks, and results.json into the folder of its name")
 	flags.StringVar(&o.details, "details", "", "with -page, write the other tables into this Markdown `file`")
 	flags.StringVar(&o.size.Profiles, "profile", "", "write the CPU and allocation profiles of every contender to this `folder`")
 	if err := flags.Parse(args); err != nil {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -24,6 +25,10 @@ const (
 	OursElection = "go-redlock, election"
 	Etcd         = "etcd"
 	KubeLease    = "client-go Lease"
+
+	OursTwo       = "go-redlock, 2 Managers"
+	OursFive      = "go-redlock, 5 Managers"
+	OursTwoFenced = "go-redlock, 2 with fencing"
 )
 
 var (
@@ -33,6 +38,10 @@ var (
 	Redlocks = []string{Ours, Redsync}
 	// Candidates are compared in elections.
 	Candidates = []string{OursElection, OursFenced, Etcd, KubeLease}
+	// OurHandlers are the Handlers that use this library.
+	OurHandlers = []string{OursTwo, OursFive, OursTwoFenced}
+	// Handlers are compared on a busy key.
+	Handlers = slices.Concat(OurHandlers, []string{Redsync})
 )
 
 // Settings are the settings of a measurement.

@@ -17,13 +17,14 @@ type redsyncSession struct {
 	ttl     time.Duration
 }
 
-func openRedsync(s Settings) Session {
-	all := dialNodes(s)
+func openRedsync(s Settings) Session { return newRedsync(dialNodes(s), s.TTL) }
+
+func newRedsync(all clients, ttl time.Duration) redsyncSession {
 	var pools []redis.Pool
 	for _, client := range all {
 		pools = append(pools, goredis.NewPool(client))
 	}
-	return redsyncSession{all, redsync.New(pools...), s.TTL}
+	return redsyncSession{all, redsync.New(pools...), ttl}
 }
 
 func (r redsyncSession) Mutex(name string) Mutex {

@@ -21,16 +21,17 @@ type Task struct {
 	Contender string
 	contender.Settings
 
-	Count    int           // goroutines, waiters, candidates, elections or jobs
+	Count    int           // goroutines, waiters, candidates, elections, jobs, or requests a second
 	Repeat   int           // how often at most, where it is counted
 	Window   time.Duration // how long
 	Hold     time.Duration // how long a lease is held before it is handed over
 	Idle     time.Duration // how long the commands of an idle contender are counted
-	Patience time.Duration // how long terms or jobs may take to begin
+	Patience time.Duration // how long terms, jobs or requests may take to begin
 	Bound    time.Duration // what has not been measured after it has failed
 	Profile  string        // where profiles of the rounds are written, if anywhere
 
 	ServerPIDs []int // whose CPU time is measured
+	Fault      Fault // of the first of these servers
 }
 
 // Result is what was measured in one round.
@@ -49,6 +50,7 @@ type Measurement interface {
 var kinds = map[string]func(context.Context, Task) (Measurement, error){
 	"pairs":      startPairs,
 	"handover":   inOne(handover),
+	"busy":       inOne(busy),
 	"elections":  startElections,
 	"renewals":   inOne(renewalsAndHandovers),
 	"cron":       inOne(cronTick),

@@ -18,6 +18,7 @@ const (
 	Count    Unit = "count" // a whole number
 	Fraction Unit = "fraction"
 	Bytes    Unit = "bytes"
+	Percent  Unit = "percent"
 )
 
 // Format writes a value in its unit.
@@ -42,6 +43,8 @@ func (u Unit) Format(v float64) string {
 			return fmt.Sprintf("%.0f KiB", v/1024)
 		}
 		return fmt.Sprintf("%.0f MiB", v/(1<<20))
+	case Percent:
+		return strings.TrimSuffix(fmt.Sprintf("%.1f", v), ".0") + "%"
 	case Fraction:
 		return fmt.Sprintf("%.*f", digits(v), v)
 	default:

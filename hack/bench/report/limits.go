@@ -15,7 +15,7 @@ type limit struct {
 	of   figure // optional
 }
 
-var limits = []limit{
+var limits = append([]limit{
 	{figure: figure{"pairs-1", contender.Ours, "to the floor"}, most: 1.3},
 	{figure: figure{"pairs-1", contender.Ours, "allocations"}, most: 40},
 	{figure: figure{"pairs-64", contender.Ours, "to the floor"}, most: 0.8},
@@ -60,6 +60,20 @@ var limits = []limit{
 	},
 	{figure: figure{"cron-set-10000", contender.Ours, "slowest trigger"}, most: 100 * ms},
 	{figure: figure{"cron-set-10000", contender.Ours, "idle commands"}, most: 0},
+}, busyLimits()...)
+
+// busyLimits are the same for all our contenders on a busy key. Failure rates are in percent.
+func busyLimits() (all []limit) {
+	for _, name := range contender.OurHandlers {
+		all = append(all,
+			limit{figure: figure{"busy-healthy", name, "failure rate"}, most: 0},
+			limit{figure: figure{"busy-killed", name, "failure rate"}, most: 1},
+			limit{figure: figure{"busy-hung", name, "failure rate"}, most: 1},
+			limit{figure: figure{"busy-hung", name, "wait p50"}, most: 50 * ms},
+			limit{figure: figure{"busy-two-hung", name, "failure rate"}, most: 10},
+		)
+	}
+	return all
 }
 
 const (
@@ -128,7 +142,8 @@ func (r *Report) WriteVerdicts(w io.Writer) error {
 	for _, l := range limits {
 		if v, allowed := r.judge(l); v != notJudged {
 			most := r.unit(l.figure).Format(allowed)
-			_, _ = fmt.Fprintf(t, "%s\t%s\t%s\tat most %s\t%s\n", l.scenario, l.metric, r.format(l.figure), most, v) // Flush reports an error
+			_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\tat most %s\t%s\n", // Flush reports an error
+				l.scenario, l.contender, l.metric, r.format(l.figure), most, v)
 		}
 	}
 	return t.Flush()

@@ -98,7 +98,7 @@ func (e Environment) comparable(other Environment) bool {
 
 // checkMachines returns an error if the rows of one table are from different machines.
 func (r *Report) checkMachines() error {
-	for _, table := range [][]row{electionRows, lockRows, redlockRows, ownRows} {
+	for _, table := range [][]row{electionRows, lockRows, redlockRows, busyRows, ownRows} {
 		first := table[0].scenario
 		for _, row := range table {
 			if a, b := r.machineOf(first), r.machineOf(row.scenario); a != b {

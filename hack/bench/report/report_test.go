@@ -108,6 +108,7 @@ func TestFormat(t *testing.T) {
 	}{
 		{Time, 85_400, "85 us"}, {Time, 1.53e6, "1.5 ms"}, {Time, 411e6, "411 ms"}, {Time, 2.25e9, "2.2 s"},
 		{Times, 0.583, "0.58x"}, {Times, 1.1, "1.10x"}, {Times, 31.6, "31.6x"},
+		{Percent, 100, "100%"}, {Percent, 99.875, "99.9%"}, {Percent, 0, "0%"},
 		{Bytes, 2560, "2.5 KiB"}, {Bytes, 14 << 10, "14 KiB"},
 		{Fraction, 0.001, "0.00"}, {Fraction, 9, "9.0"}, {Fraction, 2690.4, "2690"}, {Count, 101.4, "101"},
 	} {

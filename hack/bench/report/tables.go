@@ -43,6 +43,14 @@ var redlockRows = []row{
 	{"bytes allocated for lock and unlock", figure{scenario: "redlock-1", metric: "bytes"}},
 }
 
+// busyRows have two metrics in each cell: see busyTable.
+var busyRows = []row{
+	{"three healthy nodes", figure{scenario: "busy-healthy"}},
+	{"one is killed", figure{scenario: "busy-killed"}},
+	{"one hangs", figure{scenario: "busy-hung"}},
+	{"two of five hang", figure{scenario: "busy-two-hung"}},
+}
+
 var ownRows = []row{
 	{"handover with the lock delay, to one without", figure{"lock-delay", contender.OursDelayed, "handover to plain"}},
 	{"renewal with the lock delay, to one without", figure{"lock-delay", contender.OursDelayed, "renewal to plain"}},
@@ -61,6 +69,7 @@ var ownRows = []row{
 func (r *Report) pageParts() map[string]string {
 	return map[string]string{
 		"elections": r.table(electionRows, contender.Candidates),
+		"busy":      r.busyTable(),
 		"machine":   r.machine(),
 	}
 }
@@ -76,7 +85,7 @@ func (r *Report) detailParts() map[string]string {
 }
 
 func (r *Report) table(rows []row, contenders []string) string {
-	text := line("", contenders...) + line("---", slices.Repeat([]string{"---:"}, len(contenders))...)
+	text := header(contenders)
 	for _, row := range rows {
 		var cells []string
 		for _, name := range contenders {
@@ -85,6 +94,25 @@ func (r *Report) table(rows []row, contenders []string) string {
 		text += line(row.label, cells...)
 	}
 	return text
+}
+
+// busyTable shows the share of requests that succeed, and the median wait.
+func (r *Report) busyTable() string {
+	text := header(contender.Handlers)
+	for _, row := range busyRows {
+		var cells []string
+		for _, name := range contender.Handlers {
+			share := r.format(figure{row.scenario, name, "succeeded"})
+			wait := r.format(figure{row.scenario, name, "wait p50"})
+			cells = append(cells, share+", "+wait)
+		}
+		text += line(row.label, cells...)
+	}
+	return text
+}
+
+func header(contenders []string) string {
+	return line("", contenders...) + line("---", slices.Repeat([]string{"---:"}, len(contenders))...)
 }
 
 // machine says where the elections were measured.

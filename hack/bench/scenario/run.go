@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/ndyakov/go-redlock/hack/bench/measure"
 	"github.com/ndyakov/go-redlock/hack/bench/report"
@@ -21,6 +22,8 @@ type run struct {
 	size     Size
 	shared   *servers.Store    // of all turns
 	children map[string]*child // those that stay from round to round
+
+	mu       sync.Mutex // guards the rest while contenders run side by side
 	measured map[string]*report.Measured
 	failures map[string]string // of the contenders
 	versions []string          // of the stores
@@ -52,10 +55,8 @@ func (s *Scenario) Run(ctx context.Context, size Size) (_ *report.Scenario, err 
 		r.measured[name] = &report.Measured{Samples: make(map[string][]float64)}
 	}
 	for range s.rounds(size) {
-		for _, i := range rand.Perm(len(names)) {
-			if err := r.measure(ctx, names[i]); err != nil {
-				return nil, err
-			}
+		if err := r.round(ctx, names); err != nil {
+			return nil, err
 		}
 	}
 	result.Servers = slices.Compact(slices.Sorted(slices.Values(r.versions)))
@@ -67,6 +68,25 @@ func (s *Scenario) Run(ctx context.Context, size Size) (_ *report.Scenario, err 
 	return result, nil
 }
 
+// round adds one round of each contender.
+func (r *run) round(ctx context.Context, names []string) error {
+	var together []string
+	for _, i := range rand.Perm(len(names)) {
+		if slices.Contains(r.SideBySide, names[i]) {
+			together = append(together, names[i])
+		} else if err := r.measure(ctx, names[i]); err != nil {
+			return err
+		}
+	}
+	errs := make([]error, len(together))
+	var measuring sync.WaitGroup
+	for i, name := range together {
+		measuring.Go(func() { errs[i] = r.measure(ctx, name) })
+	}
+	measuring.Wait()
+	return cmp.Or(errs...)
+}
+
 // measure adds one round of one contender.
 func (r *run) measure(ctx context.Context, name string) error {
 	store := r.shared
@@ -76,24 +96,17 @@ func (r *run) measure(ctx context.Context, name string) error {
 			return err
 		}
 		defer store.Close()
-		r.versions = append(r.versions, store.Versions...)
 	}
 	t := r.Task(r.size)
 	t.Contender, t.Count = name, cmp.Or(r.Fewer[name], t.Count)
 	t.Addr, t.Nodes, t.Token, t.CAFile, t.ServerPIDs = store.Addr, store.Nodes, store.Token, store.CAFile, store.PIDs
-	c, err := r.childFor(ctx, t)
-	var result measure.Result
-	if err == nil {
-		if result, err = c.round(); err != nil {
-			delete(r.children, name) // it has ended
-		} else if !r.Turns {
-			delete(r.children, name)
-			err = c.end()
-		}
-	}
+	result, err := r.askChild(ctx, t)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.versions = append(r.versions, store.Versions...)
 	m := r.measured[name]
 	if err != nil {
 		r.failures[name] = err.Error()
@@ -107,18 +120,32 @@ func (r *run) measure(ctx context.Context, name string) error {
 	return nil
 }
 
-// childFor returns the existing child, or a new one.
-func (r *run) childFor(ctx context.Context, t measure.Task) (*child, error) {
+// askChild runs one round in a child. Only a child that takes turns stays for the next.
+func (r *run) askChild(ctx context.Context, t measure.Task) (measure.Result, error) {
+	c, err := r.takeChild(ctx, t)
+	if err != nil {
+		return measure.Result{}, err
+	}
+	result, err := c.round()
+	if err != nil { // the child has ended
+		return result, err
+	}
+	if !r.Turns {
+		return result, c.end()
+	}
+	r.children[t.Contender] = c
+	return result, nil
+}
+
+// takeChild returns the child that has stayed, or a new one.
+func (r *run) takeChild(ctx context.Context, t measure.Task) (*child, error) {
 	name := t.Contender
 	if c := r.children[name]; c != nil {
+		delete(r.children, name)
 		return c, nil
 	}
 	if r.size.Profiles != "" {
 		t.Profile = filepath.Join(r.size.Profiles, r.Name+"-"+strings.NewReplacer("/", "-", ", ", "-", " ", "-").Replace(name))
 	}
-	c, err := startChild(ctx, t)
-	if err == nil {
-		r.children[name] = c
-	}
-	return c, err
+	return startChild(ctx, t)
 }

@@ -30,6 +30,10 @@ type Scenario struct {
 	// affects all equally. Otherwise each round starts anew, FullRounds times in a full run and once in a short one.
 	Turns      bool
 	FullRounds int
+
+	// SideBySide has the contenders that are measured at once, each on servers of its own. They
+	// must need little CPU. It does not go with Turns.
+	SideBySide []string
 }
 
 // FullTurns is the Turns of a full run. With fewer or more, the other scenarios have fewer or more rounds too.
@@ -78,5 +82,5 @@ func (s *Scenario) Chosen(size Size) []string {
 
 // All returns the scenarios in the order in which they are run and reported.
 func All() []*Scenario {
-	return slices.Concat(lockScenarios(), electionScenarios(), cronScenarios())
+	return slices.Concat(lockScenarios(), busyScenarios(), electionScenarios(), cronScenarios())
 }

@@ -8,6 +8,9 @@ import (
 // Redlock is three of PlainRedis.
 func Redlock(ctx context.Context, s *Store) error { return s.runNodes(ctx, 3) }
 
+// RedlockOfFive is five of PlainRedis.
+func RedlockOfFive(ctx context.Context, s *Store) error { return s.runNodes(ctx, 5) }
+
 // RedlockWithASilentNode is two of PlainRedis, and a socket that nobody reads. That is how a frozen server looks to its clients.
 func RedlockWithASilentNode(ctx context.Context, s *Store) error {
 	silent, err := net.Listen("tcp", loopback+":0")
