@@ -64,8 +64,13 @@ func (c *campaign) read() state {
 	if !c.candidate.Health.Passing() {
 		return c.unhealthy
 	}
-	h, err := c.recordRead(c.candidate.Contend(c.ctx, c.cfg.LeaseDuration))
-	switch {
+	return c.afterRead(c.candidate.Contend(c.ctx, c.cfg.LeaseDuration))
+}
+
+// afterRead decides what follows a read. It is apart from read, so that its copies of the Holder
+// are not on the stack during the call to Redis. They would double the stack of each candidate.
+func (c *campaign) afterRead(h candidate.Holder, err error) state {
+	switch h, err = c.recordRead(h, err); {
 	case err != nil:
 		return c.wait(candidate.RetryAfter(c.cfg.RetryPeriod), err)
 	case h.Held():

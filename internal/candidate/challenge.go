@@ -67,15 +67,19 @@ type Observation struct {
 
 // Contend reads the lease for a candidate that wants to lead, and challenges a worse leader.
 func (c *Candidate) Contend(ctx context.Context, leaseDuration time.Duration) (Holder, error) {
-	s, err := c.Observe(ctx, leaseDuration, wire.Request{})
+	s, err := c.read(ctx, leaseDuration, c.withRank(wire.Request{})) // Observe needs more stack.
 	c.Challenge(ctx, s, leaseDuration)
 	return s.Holder, err
 }
 
 // Observe reads the lease, and registers the rank of this candidate in Redis.
 func (c *Candidate) Observe(ctx context.Context, leaseDuration time.Duration, request wire.Request) (Observation, error) {
+	return c.read(ctx, leaseDuration, c.withRank(request))
+}
+
+func (c *Candidate) withRank(request wire.Request) wire.Request {
 	request.Rank, request.HasRank, request.Identity = c.Rank().score(), true, c.Identity
-	return c.read(ctx, leaseDuration, request)
+	return request
 }
 
 // ObserveWithoutRank is Observe for an election that ignores ranks.
