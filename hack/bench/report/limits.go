@@ -18,19 +18,26 @@ type limit struct {
 var limits = append([]limit{
 	{figure: figure{"pairs-1", contender.Ours, "to the floor"}, most: 1.3},
 	{figure: figure{"pairs-1", contender.Ours, "allocations"}, most: 40},
+
+	// go-redis takes about 700 bytes. Most of the rest is the state of the term and of its two
+	// commands, which cannot be reused, because a late reply may still touch it.
+	{figure: figure{"pairs-1", contender.Ours, "bytes"}, most: 2800},
+
 	{figure: figure{"pairs-64", contender.Ours, "to the floor"}, most: 0.8},
 	{figure: figure{"handover-10", contender.Ours, "p50"}, most: 0.8 * ms},
 	{figure: figure{"handover-10", contender.Ours, "p99"}, most: 10 * ms},
 	{figure: figure{"handover-10", contender.Ours, "idle commands"}, most: 0.2}, // The first of the ten looks at the key about once a second.
 
-	// These two depend on the CPU, which slowness does not measure. On the machine of docs/benchmarks.md they are 59 ms and 1.4 s.
+	// These two depend on the CPU, which slowness does not measure.
 	{
 		figure: figure{"elections-led", contender.OursElection, "CPU per second"},
 		most:   1.05, of: figure{"elections-led", contender.OursFenced, "CPU per second"},
 	},
+	// Redis sets this pace. Each election begins with a read and an acquisition, and both are long
+	// scripts that check for lost data. They take as much CPU time as etcd needs, in one thread.
 	{
 		figure: figure{"elections-led", contender.OursElection, "all begun after"},
-		most:   0.7, of: figure{"elections-led", contender.Etcd, "all begun after"},
+		most:   1, of: figure{"elections-led", contender.Etcd, "all begun after"},
 	},
 	{figure: figure{"elections-led", contender.OursElection, "memory"}, most: 12 * kib},
 	{figure: figure{"elections-led", contender.OursElection, "lost"}, most: 0},
