@@ -39,6 +39,7 @@ func (s *sender) execute(commands []*Command, inReserve bool) {
 		defer cancel()
 	}
 	s.health.recordSend()
+	defer s.health.recordEndOfBatch()
 	told, err := s.tellInfo(ctx, commands)
 	if err != nil {
 		s.failUnsent(commands, err)

@@ -16,7 +16,8 @@ type health struct {
 	latest atomic.Int64
 
 	mu        sync.Mutex
-	owedSince time.Time // The first command since the last result was sent at this time, if any.
+	batches   int       // So many are in flight.
+	owedSince time.Time // Batches have been in flight without an answer since this time, if any.
 	resultAt  time.Time
 	hasFailed bool // The last result was no answer.
 }
@@ -35,7 +36,6 @@ func (h *health) recordRoundTrip(sent time.Time, err error) {
 	slowest, took := time.Duration(h.slowest.Load()/2), time.Since(sent)
 	if err == nil || IsReply(err) {
 		slowest = max(slowest, took)
-		h.recordResult(true) // A reply such as NOSCRIPT ends no command, but the silence.
 	}
 	h.latest.Store(int64(took))
 	h.slowest.Store(int64(slowest))
@@ -58,15 +58,27 @@ func lateTimeout(timeout time.Duration) time.Duration {
 func (h *health) recordSend() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.batches++
 	if h.owedSince.IsZero() {
 		h.owedSince = time.Now()
+	}
+}
+
+func (h *health) recordEndOfBatch() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.batches--; h.batches == 0 {
+		h.owedSince = time.Time{}
 	}
 }
 
 func (h *health) recordResult(isAnswer bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.owedSince, h.resultAt, h.hasFailed = time.Time{}, time.Now(), !isAnswer
+	h.resultAt, h.hasFailed = time.Now(), !isAnswer
+	if isAnswer {
+		h.owedSince = time.Time{}
+	}
 }
 
 // owesFor reports whether the node has owed an answer for d. The caller holds h.mu.
