@@ -81,16 +81,16 @@ func (l *Lock) beginAcquire(ctx context.Context) error {
 	return nil
 }
 
-// attempt makes one attempt. With askTTL a node that refuses also says how long the lease of the
+// attempt makes one attempt. For a waiter, a node that refuses also says how long the lease of the
 // other holder lasts. The error last is that of the attempt before, or nil.
 //
 // A refusal by a leftover does not count, as long as Redis responds quickly enough for another try.
-func (l *Lock) attempt(ctx context.Context, askTTL bool, last error) error {
+func (l *Lock) attempt(ctx context.Context, isWaiter bool, last error) error {
 	repeatFor := min(l.timeout(), l.acquisitionTime())
-	if isTie(last) { // A tie that outlasts the repeats is no collision.
+	if isWaiter && isTie(last) { // A tie that lasts is no collision, and a waiter polls anyway.
 		repeatFor = 0
 	}
-	vote := func() error { return l.acquireOnce(ctx, askTTL, last) }
+	vote := func() error { return l.acquireOnce(ctx, isWaiter, last) }
 	err := l.m.repeatTies(ctx, repeatFor, vote)
 	if !isRefusedByLeftover(err) {
 		return err

@@ -160,6 +160,16 @@ func TestNodeThatRecoveredSomeTimeAgoBreaksATieInOneRoundTrip(t *testing.T) {
 	})
 }
 
+func TestEachAttemptOfTryLockGivesATieTheWholeTimeout(t *testing.T) {
+	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
+		p := w.warmInstance(t)
+		p.silenceLastNode(t)
+		w.putForeignKey(t, 0)
+		w[0].SetTTL("k", 1700*time.Millisecond)
+		must.Succeed(t, p.NewLock("k").TryLock(t.Context()))
+	})
+}
+
 func TestRepeatsOfATieEndWithTheValidityOfAShortLease(t *testing.T) {
 	inVirtualTimeOn(t, 3, func(t *testing.T, w world) {
 		const ttl = 100 * time.Millisecond
