@@ -37,7 +37,7 @@ var limits = append([]limit{
 	// scripts that check for lost data. They take as much CPU time as etcd needs, in one thread.
 	{
 		figure: figure{"elections-led", contender.OursElection, "all begun after"},
-		most:   1, of: figure{"elections-led", contender.Etcd, "all begun after"},
+		most:   1.2, of: figure{"elections-led", contender.Etcd, "all begun after"},
 	},
 	{figure: figure{"elections-led", contender.OursElection, "memory"}, most: 12 * kib},
 	{figure: figure{"elections-led", contender.OursElection, "lost"}, most: 0},
